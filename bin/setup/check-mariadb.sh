@@ -22,6 +22,9 @@ look() {
   } | sort -u | while read -r path; do on_disk "$path"; done | sort -u
   values 'ssl_(cert|key|ca|crl)|file_key_management_file(name|key)|init_file' | while read -r path; do on_both "$path"; done
   listens "$(values port)" .
+  with_rights_of "$account" find . -maxdepth 2 -name '*.MYD' ! -path './mysql/*' 2>/dev/null | sed -n '1 { s,^\./,,; s,\.MYD$,,; s,/,.,; p }' | while read -r name; do
+    warn "the table $name has the engine MyISAM, so a crash can damage it, and lose its last rows; convert such tables with: ALTER TABLE $name ENGINE=InnoDB"
+  done
   [ "$(values log_bin)" != ON ] || durable sync_binlog "$(values sync_binlog)" 1
   durable innodb_flush_log_at_trx_commit "$(values innodb_flush_log_at_trx_commit | tr 3 1)" 1
   case $(values innodb_doublewrite) in OFF | fast | DETECT_ONLY)

@@ -1,5 +1,5 @@
 /** Starts, stops or checks resources of one group. Consecutive service addresses are started and stopped in one batch. */
-import { type Job, killedText, type Outcome, wasKilled } from '../common/types.ts'
+import type { Job, Outcome } from '../common/types.ts'
 import { watchingDelays } from '../system/clock.ts'
 import type { Bound } from './base/agent.ts'
 import type { Host } from './base/host.ts'
@@ -57,21 +57,13 @@ function startBatch(batch: readonly Bound[], holdUntilMs: number | undefined, ho
   return host.alone(bound!.resource, async () => {
     const untilMs = host.clock.nowMs() + bound!.timeouts.startMs
     const outcome = await watchingDelays(host.clock, () => bound!.start(host, { holdUntilMs }))
-    return outcome.ok ? outcome : { ...outcome, why: withLimit(outcome.why, untilMs - host.clock.nowMs()) }
+    // A repair gets all the time of the start, so a program that was ended sooner was only a look.
+    return outcome.ok || untilMs - host.clock.nowMs() > nearLimitMs ? outcome : { ...outcome, isKilled: true }
   })
 }
 
 /** A timer may come a little early. */
 const nearLimitMs = 100
-
-/**
- * In a group with storage, the core does not repeat a start that was killed at its time limit, because that may have been a repair.
- * It knows such a start by its words. A repair gets all the time of the start, so a program that was ended sooner was only a look.
- */
-function withLimit(why: string, leftMs: number): string {
-  if (leftMs > nearLimitMs) return why.replace(/still running after ([\d.]+ s), killed/g, 'no answer within $1')
-  return leftMs > 0 || wasKilled(why) ? why : `${why} (${killedText})`
-}
 
 function stopBatch(batch: readonly Bound[], isLeaving: boolean, host: Host): Promise<Outcome> {
   const addresses = addressesOf(batch)

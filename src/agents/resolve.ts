@@ -121,8 +121,7 @@ export function unusedScript(agent: string, files: Files): string | undefined {
 }
 
 /**
- * Returns a hint for the operator about the agent that was chosen for a resource. There are three cases; otherwise undefined:
- * - a systemd unit is used, and an init script of the same name is ignored
+ * Returns a hint for the operator about the agent that was chosen for a resource. There are two cases; otherwise undefined:
  * - a script in resource.d does not know the argument `status`
  * - an init script is used on a host that runs systemd
  */
@@ -130,8 +129,6 @@ export function meaningOf(resource: Resource, context: BindContext, files: Files
   const found = resolve(resource, context, files)
   if (isProblem(found)) return undefined
   const { agent } = resource
-  const unused = found.kind === 'systemd' ? unusedScript(agent, files) : undefined
-  if (unused !== undefined) return `${agent} is the systemd unit ${agent}.service; ${unused} is not used`
   if (found.kind === 'resource.d' && found.from && lacksStatus(beginningOf(found.from)))
     return `${found.from} does not know the argument "status", so Tandem cannot check whether ${agent} runs; add that argument to the script`
   if (found.kind !== 'lsb' || !runsSystemd(files)) return undefined

@@ -8,7 +8,7 @@
  * On a node that is not allowed to run the group, a service of the same name does not belong to the cluster, and counts as stopped.
  * Exception: the manager started it there before haresources was changed.
  */
-import { advise, adviseIn, typed } from '../common/advice.ts'
+import { advise, adviseIn, typed, withFix } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { holdsNothing, type Outcome, type Resource } from '../common/types.ts'
 import { fileName } from '../system/logs.ts'
@@ -60,20 +60,20 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     const by = record.read() ?? ''
     if (by === '') {
       const agent = resolve(resource, context, host)
-      return isProblem(agent) ? { why: agent.problem, mayRun: false } : same(agent)
+      return isProblem(agent) ? { text: agent.problem, mayRun: false } : same(agent)
     }
     const agent = agents.find(one => nameOf(one) === by) ?? agents.find(({ from }) => from === undefined)
     if (agent !== undefined) return same(agent)
     // Systemd can stop a running unit even if its file is gone.
     if (/^[^/].*\.\w+$/.test(by)) return same(systemd(by, context))
     const here = resolve(resource, context, host)
-    if (by.startsWith(builtInPrefix) && isProblem(here)) return { why: here.problem, mayRun: true }
+    if (by.startsWith(builtInPrefix) && isProblem(here)) return { text: here.problem, mayRun: true }
     const [what, remedy] = host.exists(by)
       ? ['not executable', advise({ text: 'type', command: `chmod +x ${shellWord(by)}` })]
       : ['gone', 'put it back']
     const advice = adviseIn`${remedy}, or stop ${resource.name} by hand and remove the record of its start: ${forget}`
-    const why = `${by}, which started ${resource.name} on this node, is ${what}`
-    return { why, ...advice, mayRun: true }
+    const text = `${by}, which started ${resource.name} on this node, is ${what}`
+    return { text, ...advice, mayRun: true }
   }
 
   const hasNoRecord = (): boolean => (record.read() ?? (record.startedEarlier() ? 'started' : '')) === ''
@@ -100,7 +100,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   async function monitor(_?: Host, purpose?: 'probe'): Promise<Seen> {
     if (isForeign()) return { status: 'stopped' }
     const agent = find()
-    if (isMissing(agent)) return { status: agent.mayRun ? 'unknown' : 'stopped', why: sentence(agent), blind: true }
+    if (isMissing(agent)) return { status: agent.mayRun ? 'unknown' : 'stopped', why: withFix(agent), blind: true }
     const [wasWorking, before] = [working, changes]
     const seen = isScript(agent) ? await ofScript.ask(agent) : await agent.monitor(host, purpose)
     // If the script was removed or another agent took its place during the check, the answer is not reliable: check again.
@@ -156,7 +156,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     lastStop() {
       const agent = find()
       if (!isMissing(agent)) return agent.lastStop?.(host)
-      return agent.mayRun ? neverStops(agent.why) : undefined
+      return agent.mayRun ? neverStops(agent.text) : undefined
     },
     async start(_, options) {
       // If an earlier start is on record, the resource might still run under the agent that started it. `monitor` checks that, and
@@ -167,7 +167,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       const wasUnstarted = isUnstarted()
       const agent = find()
       // Without an agent nothing can be started. Report success only if the resource might still be running from an earlier start.
-      if (isMissing(agent)) return agent.mayRun ? done : failed(sentence(agent))
+      if (isMissing(agent)) return agent.mayRun ? done : failed(withFix(agent))
       await record.write(nameOf(agent), 'unsure')
       return change(async () => {
         const run = (): Promise<Outcome> => agent.start(host, options)
@@ -184,7 +184,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       const agent = find()
       if (isMissing(agent))
         return agent.mayRun
-          ? { ok: false, why: sentence(agent), ...(agent.commands && { commands: agent.commands }) }
+          ? { ok: false, why: withFix(agent), ...(agent.commands && { commands: agent.commands }) }
           : done
       // Another resource of its line was found here. This one has nothing to stop, and its stop could only fail.
       const isIdle = agent.from !== undefined && isUnstarted() && ofStop.isBelieved() && mayAsk(agent)
@@ -215,7 +215,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       const agent = find()
       if (brokenWhy !== undefined) await monitor()
       if (brokenWhy !== undefined) return [cannot(`its agent can neither check nor stop it: ${brokenWhy}`)]
-      return isMissing(agent) ? [cannot(sentence(agent))] : ((await agent.ready?.(host)) ?? [])
+      return isMissing(agent) ? [cannot(withFix(agent))] : ((await agent.ready?.(host)) ?? [])
     },
   }
 }
@@ -225,4 +225,3 @@ const nameOf = ({ from, kind }: Bound): string => from ?? `${builtInPrefix}${kin
 const builtInPrefix = 'built-in '
 
 const isMissing = (found: Bound | NoAgent): found is NoAgent => 'mayRun' in found
-const sentence = ({ why, fix }: NoAgent): string => (fix === undefined ? why : `${why}; ${fix}`)

@@ -108,7 +108,7 @@ const texts = {
   },
   'ran-last': {
     rule: 'A group with storage that has failed on all nodes is tried again only on the node that had its storage last.',
-    because: (owner, former) => `it failed on ${former} too, and ${owner} had its storage last`,
+    because: (owner, former) => `it failed on ${former}, and ${owner} had its storage last`,
   },
   unhealthy: {
     rule: 'When a healthy:: check of a group fails on its node, the group goes to the first other node of its line in haresources where the checks pass, or else to one where only a part of the same checks fails. If there is none, it stays.',
@@ -124,7 +124,7 @@ const texts = {
   },
   'invalid-copy': {
     rule: 'When the copy of the data on the node of a group is invalid, as after a restore from a backup, the group goes to the other node.',
-    because: (_, former) => `the copy of the data on ${former} is invalid`,
+    because: (_, former) => `the copy of the data on ${former} was invalid`,
   },
 } as const satisfies Readonly<Record<string, Text>>
 

@@ -552,14 +552,11 @@ export type Outcome =
       readonly isUnstarted?: true
       /** A start was given up because tandemd is being stopped. The resource has not failed, but a part of it may run. */
       readonly isWithdrawn?: true
+      /** A start was ended at its time limit. It may have been repairing the data. */
+      readonly isKilled?: true
+      /** The agent refuses the start, and knows that this node had the data last. */
+      readonly lastOn?: NodeId
     }
-
-/** What an agent adds to its reason if a start was ended at its time limit, and the reason does not say so yet. */
-export const killedText = 'killed at its time limit'
-
-/** Does the reason for a failed start say that it was killed at its time limit? The first form is that of `explain` in agents/. */
-export const wasKilled = (why: string): boolean =>
-  /still running after [\d.]+ s, killed/.test(why) || why.includes(killedText)
 
 /**
  * What a node does about a silent peer if no quorum can decide, as with two nodes. take: take over, as Heartbeat does. ask:

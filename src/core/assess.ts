@@ -76,8 +76,9 @@ const lives = (silence: Silence | undefined): boolean =>
 function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
   const notes: Note[] = []
   const { isolated } = now.standing
+  const isFirst = isolated === 'outvoted' && [...now.members.peers.values()].every(({ gen }) => gen === 0)
   if (isolated !== was.standing.isolated)
-    notes.push(isolated === false ? { code: 'isolated-over' } : { code: 'isolated', why: isolated })
+    notes.push(isolated ? { code: 'isolated', why: isolated, ...(isFirst && { isFirst }) } : { code: 'isolated-over' })
   for (const [node, silence] of now.standing.silences) {
     if (silence === was.standing.silences.get(node)) continue
     if (lives(silence) && !lives(was.standing.silences.get(node)))

@@ -4,7 +4,7 @@
  * This node remembers failures when its manager restarts, for example after an upgrade, because such a restart does not repair the
  * resource. A reboot clears them.
  */
-import { type Group, type GroupName, type NodeId, type Retry, wasKilled } from '../common/types.ts'
+import type { Group, GroupName, NodeId, Retry } from '../common/types.ts'
 import {
   failureLimitsOf,
   forgetAtMs,
@@ -108,9 +108,13 @@ export function runAtStart({ name, resources }: Group, saved: Saved): Run {
   return { ...unknown, failures, failed, blocked, givenUp, retry, usedStorage }
 }
 
-/** A state file may have only the reason for a failure. That of a failed start begins with the names of its resources. */
+/** A state file of an earlier release may have only the reason for a failure. That of a failed start begins with the names of its resources. */
 function retryOf(failed: string | undefined, resources: Group['resources']): Retry {
   if (failed === undefined || resources.some(({ name }) => failed.startsWith(`${name} failed`))) return noRetry
   const named = resources.find(({ name }) => failed.startsWith(`${name}: `) || failed.startsWith(`${name} `))
-  return { attempts: 0, startOf: (named ?? resources[0])?.name, killed: wasKilled(failed) }
+  return {
+    attempts: 0,
+    startOf: (named ?? resources[0])?.name,
+    killed: /still running after [\d.]+ s, killed|killed at its time limit/.test(failed),
+  }
 }

@@ -284,7 +284,8 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
   const isIdle =
     job.op === 'stop' && !outcome.ok && outcome.isUnstarted && state.run.had === 0 && runsElsewhere(c, name)
   const after = finish(state.run, group, isIdle ? { ok: true } : outcome)
-  const run = job.op === 'start' && !outcome.ok && !outcome.isWithdrawn ? withReturn(c, group, after) : after
+  const run =
+    job.op === 'start' && !outcome.ok && !outcome.isWithdrawn ? withReturn(c, group, after, outcome.lastOn) : after
   const resources = namesOf(job, group)
   const told: Effect[] = [
     note(

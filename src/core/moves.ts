@@ -57,9 +57,9 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['leaving', given(c => c.leaving !== undefined)],
   ['standby', given(c => c.standby)],
   ['newest-data', given((c, group) => lacksData(c, group))], // rule: group-returns-to-local-data
+  ['ran-last', hadStorageLast], // rule: storage-returns-to-last-node
   ['start-failed', given((_, __, run) => run.failed !== undefined && run.givenUp === undefined && !holds(run))],
   ['resource-failed', given((c, group, run) => !holds(run) && successorAfterFailures(c, group) !== undefined)],
-  ['ran-last', hadStorageLast], // rule: storage-returns-to-last-node
   ['old-files', given((c, group, run) => run.failed === undefined && leavesToOthers(c, group))],
   ['other-files', runsOtherLines], // rule: group-follows-other-lines
   // Another node can serve the group better, or is its home.
@@ -260,11 +260,12 @@ function given(isSo: (c: Cluster, group: Group, run: Run) => boolean): To {
     isSo(c, group, c.groups.get(group.name)!.run) && mayGive(c, group) ? successors(c, group)[0] : undefined
 }
 
-/** A group with storage that has failed on all nodes goes back to the one that had its storage last; see `withReturn`. */
+/** A group with storage that has failed goes to the node that had its storage last, and stays there; see `withReturn`. */
 function hadStorageLast(c: Cluster, group: Group): NodeId | undefined {
   const { run } = c.groups.get(group.name)!
   if (run.retry.returnTo === undefined || holds(run) || !mayGive(c, group)) return undefined
-  return lastResorts(c, group).find(node => node === run.retry.returnTo)
+  const untried = successors(c, group)
+  return (untried.length > 0 ? untried.slice(0, 1) : lastResorts(c, group)).find(node => node === run.retry.returnTo)
 }
 
 /**

@@ -73,7 +73,8 @@ export type Note =
       readonly moves: readonly Move[]
     }
   | { readonly code: 'refused'; readonly words: string; readonly user?: string | undefined; readonly why: string }
-  | { readonly code: 'isolated'; readonly why: Isolation }
+  /** `isFirst`: no other node has been heard since the start. They may still be booting. */
+  | { readonly code: 'isolated'; readonly why: Isolation; readonly isFirst?: true }
   | { readonly code: 'isolated-over' }
   /** A peer sends no heartbeats, but may be alive. `by`: what answered for it on the service network. */
   | { readonly code: 'split'; readonly node: NodeId; readonly by: string }

@@ -197,6 +197,11 @@ export function textOf(note: Note): Line {
     case 'refused':
       return { level: 'WARN', text: `refused: ${note.words}${userText(note)}: ${note.why}` }
     case 'isolated':
+      if (note.isFirst)
+        return {
+          level: 'WARN',
+          text: 'no other node is heard yet, so this node runs no groups; if they run, check the network',
+        }
       return {
         level: 'CRIT',
         text: `isolated: ${isolations[note.why].what}; this node stops all its groups; ${isolations[note.why].fix}`,

@@ -10,7 +10,7 @@ import { failureLimitsOf, holds, noRetry, type Run, waitsAfterKill, withoutFaile
 import { hasData } from '../resources/safetyClass.ts'
 import { claimOf } from './claims.ts'
 import type { Effect } from './events.ts'
-import { canRun, lastResorts } from './hosting.ts'
+import { canRun, lastResorts, successors } from './hosting.ts'
 import { mayTakeNewest } from './newestData.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { obstacles } from './starting.ts'
@@ -201,8 +201,11 @@ function timed({ c, group, run, isOwner }: Case, action: Action | undefined, now
 /**
  * A group with storage has come here because it failed on another node, and has failed here before any of its storage was started.
  * Then the other node still had the storage last, and gets the group back for further attempts.
+ * @param lastOn the node that had it last, if the agent knows that. After a boot of all hosts, nobody else does.
  */
-export function withReturn(c: Cluster, group: Group, run: Run): Run {
+export function withReturn(c: Cluster, group: Group, run: Run, lastOn?: NodeId): Run {
+  const isNext = lastOn !== undefined && successors(c, group)[0] === lastOn
+  if (isNext) return { ...run, retry: { ...run.retry, returnTo: lastOn } }
   const { because, epoch } = c.groups.get(group.name)!.assignment
   const isHandedOver = (because === 'start-failed' || because === 'resource-failed') && epoch.minter !== c.config.self
   if (!hasData(group) || run.usedStorage || run.retry.killed || !isHandedOver) return run // rule: storage-stays-where-it-was-used

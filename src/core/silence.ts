@@ -379,7 +379,10 @@ export function notFencedText(c: Cluster, node: NodeId): string {
 export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> = {
   disarmed: { says: disarmedText },
   'not-fenced': {
-    says: (c, node) => `${notFencedText(c, node)}; ${confirmAdvice(node).fix}`,
+    says: (c, node) =>
+      isUnproven(c, c.members.peers.get(node)!)
+        ? silences.unproven.says(c, node)
+        : `${notFencedText(c, node)}; ${confirmAdvice(node).fix}`,
   },
   unproven: {
     says: (_, node) =>

@@ -5,6 +5,7 @@
  * For each peer, the first entry that applies counts. Starts, orders, `tandem status`, `--dry-run` and the log all use this list.
  */
 
+import { type Advised, advise, toType, withFix } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Claim, Group, NodeId } from '../common/types.ts'
 import { isOfFormerGroup } from '../membership/claims.ts'
@@ -472,20 +473,35 @@ const seen: Readonly<Record<Risk, (c: Cluster, node: NodeId, groups: readonly Gr
 
 /** Says why the group cannot start, and which command overrides that. `words`: that command without `tandem` and `--accept-...`. */
 export function obstacleText(c: Cluster, group: Group, obstacle: Obstacle, words = 'takeover all'): string {
-  const { says, node, override, isNotOffered } = obstacle
+  const [text, advice] = withOverride(c, group, obstacle, words)
+  return withFix({ text, ...advice })
+}
+
+/** The steps that `whyNotTaken` names. */
+export function stepsToTake(c: Cluster, group: Group): Advised['commands'] | undefined {
+  const first = obstacles(c, group).find(({ passes }) => !passes)
+  return first && withOverride(c, group, first, 'takeover all')[1]?.commands
+}
+
+function withOverride(c: Cluster, group: Group, obstacle: Obstacle, words: string): readonly [string, Advised?] {
+  const { says, node, override, isNotOffered, code } = obstacle
   const text = says(c, node, group)
-  if (override !== undefined && isPartial(c, group, c.config.self)) return `${text}; ${partialAdvice(c, [group]).fix}` // rule: no-override-for-partial-copy
+  if (override !== undefined && isPartial(c, group, c.config.self)) return [text, partialAdvice(c, [group])] // rule: no-override-for-partial-copy
   const advice = needsLostNodes(c, group, obstacle, words === 'takeover all') ? lostAdvice(c) : undefined
-  if (advice !== undefined) return `${obstacle.code === 'not-fenced' ? notFencedText(c, node) : text}; ${advice.fix}`
-  if (override === undefined || isNotOffered) return text
-  // This copy is known to be the worse one, so only the manual names the order.
-  if (obstacle.code === 'lacks-data') return text
+  if (advice !== undefined) return [code === 'not-fenced' ? notFencedText(c, node) : text, advice]
+  // A copy that lacks data is known to be the worse one, so only the manual names the order.
+  if (override === undefined || isNotOffered || code === 'lacks-data') return [text]
   if (c.outside.wrongKey && c.members.peers.get(node)?.health === 'dead')
-    return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on the nodes that run groups, then type on each: tandem reload`
-  if (obstacle.code === 'invalid-copy')
-    return `${text}; to give up ${lossText(group, c.config.self)}, type: tandem ${words} --accept-${override} --reason WHY`
+    return [
+      `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive`,
+      advise({ text: 'make authkeys equal on the nodes that run groups, then type on each', command: 'tandem reload' }),
+    ]
   const taken = words === 'takeover all' ? c.config.groups : [group]
-  return `${text}; once you have checked that ${seen[override](c, node, taken)}, type: tandem ${words} --accept-${override} --reason WHY`
+  const purpose =
+    code === 'invalid-copy'
+      ? `to give up ${lossText(group, c.config.self)}`
+      : `once you have checked that ${seen[override](c, node, taken)}`
+  return [text, advise(toType(purpose, `tandem ${words} --accept-${override} --reason WHY`))]
 }
 
 /**

@@ -9,7 +9,7 @@ const words: Readonly<Record<Action['verb'], readonly [Choice['kind'], label: st
   on: ['repair', 'Switch it on', '% is switched on'],
   freeze: ['failure', 'Freeze it', '% freezes'],
   thaw: ['repair', 'Let it continue', '% continues'],
-  'kill-daemon': ['failure', 'Kill tandemd', 'tandemd on % crashes'],
+  'kill-daemon': ['failure', 'Kill tandemd', 'tandemd on % crashes, restarts'],
   isolate: ['failure', 'Pull all its cables', '% loses all its cables'],
   reconnect: ['repair', 'Plug in all its cables', '% has its cables again'],
   shutdown: ['order', 'Shut it down', 'you shut % down'],

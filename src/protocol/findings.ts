@@ -187,6 +187,7 @@ export const rows = {
   'SLOW-STOP': notice('a slow stop'),
   SPLIT: notice('probes that get no answer'),
   STATUS: notice('a script whose status is not reliable'),
+  TABLES: notice('a table without transactions'),
   UNDONE: notice('commits that were undone'),
   UNIT: notice('a unit that has failed'),
   UPGRADE: notice('an unfinished upgrade'),

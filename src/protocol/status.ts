@@ -196,6 +196,14 @@ const group = object({
     object(
       {
         promised: flag(),
+        outlook: optional(
+          oneOf(
+            ['starts', 'unproven', 'unsure', 'barred', 'one-home', 'last-resort'],
+            'Absent while an operator has stopped it.',
+          ),
+        ),
+        detail: optional(text('The time or the reason, as it ends the sentence of `ifDies`.')),
+        unproven: optional(text('A node that would start it, although it might not work there.')),
         node: optional(text('The node that would start it.')),
         afterS: optional(number('The time from the death until that start begins, fencing included.')),
         why: optional(text('Why the take-over is not promised.')),
@@ -406,6 +414,8 @@ export const StatusSchema = v.object({
 
 export type Status = TypeOf<typeof StatusSchema>
 export type Finding = TypeOf<typeof problem>
+/** What is wrong and what helps: a finding that gets its code from the one who has asked. */
+export type Wording = Pick<Finding, 'text' | 'fix' | 'commands'>
 export type Cause = TypeOf<typeof CauseSchema>
 export type ManagerStatus = NonNullable<Status['manager']>
 export type NodeStatus = TypeOf<typeof node>

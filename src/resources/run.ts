@@ -17,7 +17,6 @@ import {
   type ProbeStatus,
   type Resource,
   type Retry,
-  wasKilled,
 } from '../common/types.ts'
 import { hasData, isStorage } from './safetyClass.ts'
 
@@ -77,6 +76,7 @@ export interface Run {
 export interface Complaint {
   readonly at: number
   readonly why: string
+  readonly isKilled?: true
 }
 
 /** What the node knew just before the change. Without it, the services that the change has stopped would wait for no reason. */
@@ -202,8 +202,14 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
       if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
       if (outcome.isWithdrawn) return idle
       if (run.trial?.losesAddress || (run.trial && group.resources.slice(job.first, up).some(one => isTried(run, one))))
-        return { ...idle, trial: { ...run.trial, failed: { at: job.first, why: outcome.why } } }
-      const retry = { attempts: run.retry.attempts, startOf: name, killed: wasKilled(outcome.why) }
+        return {
+          ...idle,
+          trial: {
+            ...run.trial,
+            failed: { at: job.first, why: outcome.why, ...(outcome.isKilled && { isKilled: true }) },
+          },
+        }
+      const retry = { attempts: run.retry.attempts, startOf: name, killed: outcome.isKilled === true }
       return { ...idle, ...failedStart(run, job), failed: outcome.why, retry }
     }
     case 'stop': {
@@ -227,8 +233,8 @@ export const withTrial = (run: Run, trial: Trial | undefined): Run => (trial ? {
 export function afterTrial(run: Run, { resources }: Group): Run {
   const failure = run.trial?.failed
   if (failure === undefined) return { ...run, trial: undefined }
-  const { at, why } = failure
-  const retry = { attempts: run.retry.attempts, startOf: resources[at]!.name, killed: wasKilled(why) }
+  const { at, why, isKilled } = failure
+  const retry = { attempts: run.retry.attempts, startOf: resources[at]!.name, killed: isKilled === true }
   const live = Math.max(run.live, at + 1) // only a stop ends a failed start, whatever a status check has said since
   return { ...run, trial: undefined, live, failed: why, retry, ...(run.up > 0 ? { givenUp: at } : { had: 0 }) }
 }

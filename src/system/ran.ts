@@ -1,8 +1,10 @@
 /** How a program has ended, and that as a sentence. */
+
 import { exactSpan } from '../common/duration.ts'
 import type { Package } from '../common/packages.ts'
 import { withoutSecrets } from '../common/secretText.ts'
 import { cutBetweenWords, printable } from '../common/untrustedText.ts'
+import { beforeQuote } from '../common/words.ts'
 import { notInstalled } from './installAdvice.ts'
 
 /** A program that has ended. */
@@ -26,7 +28,7 @@ export type End =
 
 export function explain({ command, end, output, fault }: Ran): string {
   const said = lastLine(output)
-  const saying = said ? `, it said: ${said}` : ''
+  const saying = said ? beforeQuote + said : ''
   switch (end.by) {
     case 'exit':
       return `${command}: ${fault === undefined ? '' : `${fault}; it ended with `}exit code ${end.code}${saying}`

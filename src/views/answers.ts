@@ -2,11 +2,13 @@
  * The answers with which `tandem status` and the web page begin, always in this order: what runs where, what happens if a node
  * dies, whether fencing works, and the last fail-over. This file runs in a browser too.
  */
+
 import { span, tenths } from '../common/duration.ts'
 import { clean } from '../common/untrustedText.ts'
-import { listed } from '../common/words.ts'
+import { listed, someOf } from '../common/words.ts'
 import type { GroupStatus, NodeStatus, Status } from '../protocol/status.ts'
-import { lastDrillText, measuredText } from './drillTexts.ts'
+import { verdictOf } from './drillTexts.ts'
+import { fateText } from './fates.ts'
 import { isDown, isServing, runsSick } from './groupStates.ts'
 import { clockOf, shortDay } from './localTime.ts'
 
@@ -45,10 +47,6 @@ export const answersOf = (status: Status): readonly StatusAnswer[] => [
   failoverAnswer(status),
   ...drillAnswer(status),
 ]
-
-/** Names the first few, and counts the others. */
-export const someOf = (names: readonly string[]): string =>
-  names.length > 4 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : listed(names)
 
 function placeAnswer({ groups, nodes, suspended }: Status): readonly StatusAnswer[] {
   const [first] = groups
@@ -92,8 +90,6 @@ function placeOf(group: GroupStatus, isMaintained = false): Pick<StatusAnswer, '
   return { question: `${name} is`, answer: `${state} on ${listed(on)}` }
 }
 
-const ifDies = /^if (.+?) dies now: (.+)$/
-
 /** The node that would start the group if its present node died, and after how many seconds. */
 export const successorOf = ({
   takeover,
@@ -102,30 +98,23 @@ export const successorOf = ({
 
 /** What happens if a node dies. Groups with the same result share a sentence: "if alpha dies now: web and db start on beta". */
 function deathAnswers(status: Status): readonly StatusAnswer[] {
-  const byNode = new Map<string, Map<string, string[]>>()
-  const remarks = new Set<string>()
-  for (const group of status.groups) {
-    const text = clean(group.ifDies)
-    const [, node, fate = ''] = ifDies.exec(text) ?? []
-    if (node === undefined) {
-      if (text !== '' && text !== `${group.name} runs nowhere`) remarks.add(text) // the first answer has said that
-      continue
-    }
-    const isNamed = fate.startsWith(`${group.name} `)
-    const rest = isNamed ? fate.slice(group.name.length + 1) : fate
-    const names = byNode.get(node) ?? new Map<string, string[]>()
-    byNode.set(node, names.set(rest, [...(names.get(rest) ?? []), ...(isNamed ? [group.name] : [])]))
-  }
+  const placed = status.groups.filter(({ takeover }) => takeover?.outlook)
+  // The first answer says that a group runs nowhere.
+  const others = status.groups.filter(
+    one => !placed.includes(one) && (one.on.length > 0 || ['halted', 'unknown'].includes(one.state)),
+  )
   return [
-    ...[...remarks].map(detail => ({ question: '', answer: '', detail })),
-    ...[...byNode].map(([node, names]): StatusAnswer => {
-      const text = [...names].map(([rest, groups]) => clause(groups, rest)).join('; ')
-      const isRisk = /\bNOT\b|would be down|has failed there/.test(text)
-      // The answer ends where the time or the reason of its first clause begins.
-      const end = text.search(/ about [\d.]+ s later| \(| only \S+ may run| but that|$/)
-      const proof = isRisk ? '' : measuredWords(status, node, [...names.values()].flat())
-      const parts = { answer: text.slice(0, end), detail: `${text.slice(end)}${proof}`.trim() }
-      return { question: `if ${node} dies now:`, ...parts, dying: node, ...(isRisk && { trouble: 'risk' }) }
+    ...others.map(({ ifDies }) => ({ question: '', answer: '', detail: clean(ifDies) })),
+    ...[...Map.groupBy(placed, ({ on }) => on[0]!)].map(([node, groups]): StatusAnswer => {
+      const alike = Map.groupBy(groups, ({ takeover }) => fateText('', 1, takeover!) + takeover!.detail)
+      const [answer = '', ...rest] = [...alike.values()].flatMap((same, at) => {
+        const takeover = same[0]!.takeover!
+        const fate = fateText(someOf(same.map(({ name }) => name)), same.length, takeover)
+        return [at === 0 ? fate : `; ${fate} `, takeover.detail]
+      })
+      const isRisk = groups.some(({ takeover }) => !takeover!.promised)
+      const detail = clean(`${rest.join('')}${isRisk ? '' : measuredWords(status, node, groups)}`)
+      return { question: `if ${node} dies now:`, answer, detail, dying: node, ...(isRisk && { trouble: 'risk' }) }
     }),
   ]
 }
@@ -138,16 +127,15 @@ function cutAnswer({ groups }: Status): readonly StatusAnswer[] {
   return [{ question: 'if only heartbeats fail:', answer, detail: `(${warned[0]!.cutWarning})` }]
 }
 
-function clause(groups: readonly string[], rest: string): string {
-  if (groups.length < 2) return [...groups, rest].join(' ').trim()
-  return `${someOf(groups)} ${rest.replace(/^(start|stay|stop|move|run)s\b/, '$1').replace(/^is\b/, 'are')}`
-}
-
 /** The slowest fail-over of these groups from the node, if drills have measured all of them. */
-function measuredWords({ drills, time }: Status, node: string, groups: readonly string[]): string {
-  const found = (drills?.measured ?? []).filter(one => one.from === node && groups.includes(one.group))
+function measuredWords({ drills, time }: Status, node: string, groups: readonly GroupStatus[]): string {
+  const found = (drills?.measured ?? []).filter(
+    one => one.from === node && groups.some(({ name }) => name === one.group),
+  )
   const [slowest] = found.toSorted((a, b) => b.tookS - a.tookS)
-  return slowest !== undefined && found.length === groups.length ? ` (${measuredText(slowest, time)})` : ''
+  return slowest !== undefined && found.length === groups.length
+    ? ` (measured ${shortDay(slowest.time, time)}: running again after ${tenths(slowest.tookS)})`
+    : ''
 }
 
 /** Only about the other nodes, because a node cannot prove that it can switch itself off. */
@@ -193,7 +181,10 @@ function drillAnswer(status: Status): readonly StatusAnswer[] {
   const last = status.drills?.last
   if (last === undefined) return []
   const isPassed = last.result === 'passed' && last.kind !== 'move'
-  if (isPassed && deathAnswers(status).some(({ detail }) => detail.includes('(measured '))) return []
-  const [, answer = '', detail = ''] = /^last drill (.*?:) (.*)$/s.exec(lastDrillText(last, status.time)) ?? []
+  const isShown = (group: GroupStatus): boolean =>
+    !!successorOf(group) && !!measuredWords(status, group.on[0]!, [group])
+  if (isPassed && status.groups.every(isShown)) return []
+  const [result, detail] = verdictOf(last)
+  const answer = `${shortDay(last.time, status.time)}, ${result}:`
   return [{ question: 'last drill', answer, detail, ...(last.result === 'failed' && { trouble: 'risk' }) }]
 }

@@ -82,11 +82,13 @@ const adviceIn = ({ fix, commands }: Pick<Found, 'fix' | 'commands'> = {}): Part
 const slowS = 10
 
 function groupCauses(
-  { node: self, suspended, problems }: Seen,
+  { node: self, suspended, problems, nodes }: Seen,
   group: GroupStatus,
   { failed, waits, blocked }: ReturnType<NonNullable<OwnKnowledge['runOf']>>,
 ): readonly Found[] {
-  const { name, state, on, why, failedOn, owner } = group
+  const { name, state, on, why, owner } = group
+  // Nothing can be read or typed on a dead node.
+  const failedOn = group.failedOn.filter(node => !nodes.some(one => one.name === node && isSilent(one)))
   const isMaintained = suspended?.maintenance?.groups.includes(name) === true
   /** Without a text, another cause explains it. */
   const cause = (
@@ -118,7 +120,7 @@ function groupCauses(
 
   function down(): Found {
     const said = (text?: string, advice?: Partial<Advised>): Found =>
-      cause('DOWN', owner, downText(group), text, advice)
+      cause('DOWN', on[0] ?? owner, downText(group), text, advice)
     const isIsolated = on.length === 0 && problems.some(({ code }) => code === 'ISOLATED')
     if (runsSick(group) && !isDown(group)) return said(why && `${name} does not work: ${why}`)
     if (state === 'blocked' || state === 'stuck' || (hasFailedHere && (state === 'failed' || state === 'stopping')))

@@ -19,7 +19,7 @@ import { isLeftOut, recordOf } from '../core/records.ts'
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { unansweredOn } from '../core/silentAddresses.ts'
-import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
+import { obstacles, obstacleText, stepsToTake, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
 import { type Cluster, groupState, isLongSilent, ownerOf } from '../core/state.ts'
 import { type Outlook, takerAmong } from '../core/takeover.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -27,6 +27,7 @@ import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/statu
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
 import { standstillOf } from './copies.ts'
+import { fateText, type Takeover } from './fates.ts'
 import { failbackOf } from './moveHistory.ts'
 import { runsHere } from './runsHere.ts'
 import { healthOf, isSickFor } from './sickness.ts'
@@ -88,30 +89,46 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const attempt = nextAttempt(c, group)
   const failback = failbackOf(c, group, around.nowMs)
   const advice = adviceOf(c, group, on, failedOn)
+  const isOrphan = on.length === 0 && c.members.peers.get(owner)?.health === 'dead' && !c.standing.isolated
+  const steps = isOrphan && invalidOn.length === 0 ? stepsToTake(c, group) : undefined
   const { failed, blocked } = groupState(c, group.name).run
   const cure = ((blocked ?? failed) && around.stepsAfter?.(blocked ? 'stop' : 'start', group.name)) || []
   const since = around.sinceMs(group.name)
   const takeovers = around.takeovers?.(group.name)
   const taker = outlook.why === undefined ? successor : undefined
   const { afterS = c.config.timing.deadtimeMs / 1000, remark = '' } = outlook
-  const unsure = outlook.isUnsure && outlook.why && `might NOT start elsewhere (${outlook.why}${remark})`
-  const unpromised = unproven && !outlook.why ? `would start on ${able}, but might NOT work (${unproven})` : unsure
   const doubt =
     taker && unansweredOn(c, group).includes(taker) ? ` (but ${taker} may be off the network of its address)` : ''
-  const start = taker === undefined ? unpromised : `starts on ${taker} about ${afterS} s later${remark}${doubt}`
+  const obstacle = lacking ?? outlook.why
   const lastResort =
-    (lacking ?? outlook.why ?? still) === undefined && !start
-      ? lastResorts(c, group).find(node => node !== on[0])
-      : undefined
-  const fate = ifDies(c, group, on, start, lacking ?? outlook.why, lastResort)
-  const takeover =
-    taker !== undefined && state !== 'blocked' && !isStoppedByOperator(c, group.name)
-      ? { promised: true, node: taker, afterS }
-      : {
-          promised: false,
-          why: lacking ?? outlook.why ?? unproven ?? (able === undefined && !still ? unableOnes(c, group, on) : fate),
-          ...(lastResort && { lastResort }),
-        }
+    (obstacle ?? still ?? taker ?? unproven) ? undefined : lastResorts(c, group).find(node => node !== on[0])
+
+  function fateOf(active: NodeId): Omit<Takeover, 'promised'> {
+    const barred = (why: string) => ({ outlook: 'barred', detail: `(${why})` }) as const
+    if (claimOf(c, group, active)?.state === 'blocked') return barred(`a stop failed on ${active}`)
+    if (taker) return { outlook: 'starts', node: taker, afterS, detail: `about ${afterS} s later${remark}${doubt}` }
+    if (unproven && !outlook.why) return { outlook: 'unproven', unproven: able!, detail: `(${unproven})` }
+    if (outlook.isUnsure && outlook.why) return { outlook: 'unsure', detail: `(${outlook.why}${remark})` }
+    // Without the name of the group, many groups share this sentence.
+    if (still !== undefined) return barred(c.standing.maintained.has(group.name) ? 'in maintenance' : still)
+    if (group.homes.length === 1) return { outlook: 'one-home', detail: `only ${active} may run it` }
+    if (lastResort) return { outlook: 'last-resort', lastResort, detail: 'but that has failed there before' }
+    return barred(obstacle ?? unableOnes(c, group, [active], false))
+  }
+
+  const isHalted = isStoppedByOperator(c, group.name)
+  const fate = on[0] === undefined || isHalted ? undefined : fateOf(on[0])
+  const promised = fate?.outlook === 'starts' && state !== 'blocked'
+  const ifDies = fate
+    ? `if ${on[0]} dies now: ${fateText(group.name, 1, { promised, ...fate })} ${fate.detail}`
+    : isHalted
+      ? `no node starts ${group.name} until an operator types: tandem start ${shellWord(group.name)}`
+      : mayRunUnheard(c, group)
+        ? `${group.name} might still run on ${owner}, from which no heartbeats arrive`
+        : `${group.name} runs nowhere`
+  const whyNone = (): string =>
+    obstacle ?? unproven ?? (able === undefined && !still ? unableOnes(c, group, on) : ifDies)
+  const takeover = { promised, ...fate, ...(!promised && { why: whyNone() }) }
   return {
     name: group.name,
     home: group.homes[0]!,
@@ -124,6 +141,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     by,
     because: becauseOf(because, owner, around.formerOwner(group.name)),
     ...(why === undefined ? {} : { why }),
+    ...(steps && { commands: steps }),
     ...(advice && { fix: advice.fix, commands: [...cure, ...advice.commands] }),
     ...(since === undefined ? {} : { sinceS: Math.round((around.nowMs - since) / 100) / 10 }),
     failedOn,
@@ -151,7 +169,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     line: group.resources.map(({ name }) => name),
     resources: on.includes(c.config.self) ? resourcesOf(c, group, around, checks) : [],
     ...(takeovers === undefined ? {} : { takeovers }),
-    ifDies: fate,
+    ifDies,
     ...(on.length > 0 && { takeover }),
   }
 }
@@ -356,10 +374,11 @@ function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: rea
   const isLastCopy = group.homes.every(node => node === c.config.self || silentNodes(c).includes(node))
   const lost = isLastCopy ? lostAdvice(c) : undefined
   if (lost !== undefined && refusesAlone(c, group)) return lost
-  const repair = onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn)
+  const living = failedOn.filter(node => c.members.peers.get(node)?.health !== 'dead')
+  const repair = onEach(`repair the cause, then type on ${living.join(' and on ')}`, command, living)
   // `tandem clear` would only bring such an obstacle to light.
   const isBarred = lost && hasData(group) && obstacles(c, group).some(({ passes }) => !passes)
-  return advise(...repair, ...(isBarred ? lost.commands : []))
+  return living.length > 0 || isBarred ? advise(...repair, ...(isBarred ? lost.commands : [])) : undefined
 }
 
 function resourcesOf(
@@ -394,32 +413,4 @@ function restartsText(c: Cluster, group: Group, index: number, nowMs: number): s
   const { retries, forgetAfterMs } = failureLimitsOf(group.resources[index]!)
   const next = times < retries ? '' : `; at its next failure ${c.config.self} gives ${group.name} up`
   return `restarted ${times === 1 ? 'once' : `${times} times`} within ${Math.ceil(forgetAfterMs / 60_000)} min${next}`
-}
-
-/** What happens if the node that runs the group dies now. `start`: where another node would start it, after the name of the group. */
-function ifDies(
-  c: Cluster,
-  group: Group,
-  on: readonly NodeId[],
-  start: string | undefined,
-  lacking: string | undefined,
-  again: NodeId | undefined,
-): string {
-  if (isStoppedByOperator(c, group.name))
-    return `no node starts ${group.name} until an operator types: tandem start ${shellWord(group.name)}`
-  const [active] = on
-  if (active === undefined)
-    return mayRunUnheard(c, group)
-      ? `${group.name} might still run on ${ownerOf(c, group)}, from which no heartbeats arrive`
-      : `${group.name} runs nowhere`
-  if (claimOf(c, group, active)?.state === 'blocked')
-    return `if ${active} dies now: ${group.name} would NOT start elsewhere (a stop failed on ${active})`
-  if (start !== undefined) return `if ${active} dies now: ${group.name} ${start}`
-  const still = suspendedText(c, group)
-  if (still !== undefined) return `if ${active} dies now: ${group.name} would NOT start elsewhere (${still})`
-  if (group.homes.length === 1) return `if ${active} dies now: ${group.name} would be down: only ${active} may run it`
-  if (again !== undefined)
-    return `if ${active} dies now: ${again} tries to start ${group.name}, but that has failed there before`
-  const why = lacking ?? unableOnes(c, group, [active], false)
-  return `if ${active} dies now: ${group.name} would NOT start elsewhere (${why})`
 }

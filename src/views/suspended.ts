@@ -59,7 +59,7 @@ export function suspensionProblems(c: Cluster): readonly Finding[] {
       ),
       about: epoch.minter,
       subject: groups.join(),
-      summary: `${listedAre(groups)} in maintenance`,
+      summary: `${groups.length > 4 ? `${groups.length} groups are` : listedAre(groups)} in maintenance`,
     })),
     ...(open.length === 0
       ? []

@@ -23,12 +23,18 @@ export function commonCauses(self: string, lists: ReadonlyMap<string, readonly C
   const sets = Map.groupBy(all, one => keyOf(one) + (isPlaced(one) || rowOf(one.code).isCommon ? '' : one.text))
   const merged = [...sets.values()].flatMap(set => oneFor(set, self, lists.size))
   // Both nodes see both databases.
-  const once = merged.filter(one => one === merged.find(({ code, text }) => code === one.code && text === one.text))
+  const once = firstOfEach(merged, ({ code, group, text }) => [code, group, text].join())
+  // Each node has all common causes, in the order of haresources.
+  const own = lists.get(self)!.map(keyOf)
+  const placeOf = (cause: Cause): number => (rowOf(cause.code).isCommon ? own.indexOf(keyOf(cause)) : 0)
   const hasReason = once.some(({ code }) => code !== 'ALONE' && !rowOf(code).isLasting)
   return once
     .map(one => (one.code === 'ALONE' && hasReason && one.summary ? explained(one) : one))
-    .sort((a, b) => rankOf(a.code) - rankOf(b.code))
+    .sort((a, b) => rankOf(a.code) - rankOf(b.code) || placeOf(a) - placeOf(b))
 }
+
+const firstOfEach = (causes: readonly Cause[], keyOf: (cause: Cause) => string): Cause[] =>
+  [...Map.groupBy(causes, keyOf).values()].map(same => same[0]!)
 
 /** The node that a trouble is about knows most of it. */
 function oneFor(set: readonly Cause[], self: string, hosts: number): readonly Cause[] {
@@ -65,7 +71,7 @@ function fromOutside(cause: Cause, where: readonly string[]): Cause {
 }
 
 /** The cause that the headline names. An outage comes before what explains it. */
-function leadOf(causes: readonly Cause[]): Cause | undefined {
+export function leadOf(causes: readonly Cause[]): Cause | undefined {
   const critical = causes.filter(({ severity }) => severity === 'critical')
   const worst = critical.length > 0 ? critical : causes
   return worst.find(({ code }) => code === 'DOWN') ?? worst[0]
@@ -95,9 +101,12 @@ export function verdictOf(causes: readonly Cause[]): Verdict {
   }
 }
 
-/** The causes that say more than a headline, without those of other groups. */
+/** The causes that say more than a headline, without those of other groups. The same words stand once. */
 export const causesOf = ({ causes = [] }: Status, group?: string): readonly Cause[] =>
-  causes.filter(cause => !isExplained(cause) && (group === undefined || (cause.group ?? group) === group))
+  firstOfEach(
+    causes.filter(cause => !isExplained(cause) && (group === undefined || (cause.group ?? group) === group)),
+    ({ text, fix }) => [text, fix].join(),
+  )
 
 /** The rows of the nodes and groups say these. */
 const ofStates = ['NODE', 'HALTED', 'DOWN', 'ALONE', 'UNKNOWN', 'TWICE']
@@ -110,3 +119,7 @@ export const furtherCauses = (status: Status): readonly Cause[] =>
         status.groups.some(({ name, state }) => name === group && ['running', 'alone', 'starting'].includes(state))
       : !ofStates.includes(code),
   )
+
+/** It knows only the nodes, so its "all well" says nothing about the service. */
+export const witnessRemark = ({ nodes }: Status): readonly string[] =>
+  nodes.some(({ here, witness }) => here && witness) ? ['the witness does not know the groups'] : []

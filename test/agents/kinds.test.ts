@@ -7,7 +7,7 @@ import { judgeUnit } from '../../src/agents/systemd/family.ts'
 import { unitName } from '../../src/agents/systemd/lookup.ts'
 import { readUnit } from '../../src/agents/systemd/show.ts'
 import { systemd } from '../../src/agents/systemd/systemd.ts'
-import { type GroupName, type NodeId, wasKilled } from '../../src/common/types.ts'
+import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { type Operations, usualOperations } from '../../src/config/operations.ts'
 import { logName } from '../../src/system/logs.ts'
 import { explain, type Ran } from '../../src/system/ran.ts'
@@ -280,7 +280,7 @@ describe('systemd', () => {
       'Job for x.service failed because a timeout was exceeded.\nSee "systemctl status x.service" for details.\n'
     const { host } = hostAnswering(({ action }) => (action === 'start' ? exited(1, said) : shown('loaded', 'inactive')))
     const outcome = await systemd('x.service', context).start(host, noLease)
-    expect(!outcome.ok && wasKilled(outcome.why)).toBe(true)
+    expect(outcome).toMatchObject({ ok: false, isKilled: true })
   })
   test('a unit name without a type is a service', () => {
     expect(unitName('nginx')).toBe('nginx.service')

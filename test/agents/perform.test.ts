@@ -4,7 +4,7 @@ import { type Bound, defaultTimeouts } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
 import type { Seen } from '../../src/agents/base/results.ts'
 import { performJob } from '../../src/agents/perform.ts'
-import { type GroupName, type Job, type Outcome, wasKilled } from '../../src/common/types.ts'
+import type { GroupName, Job, Outcome } from '../../src/common/types.ts'
 import { oneAtATime } from '../../src/system/oneAtATime.ts'
 import { fakeClock, settled } from './fakes.ts'
 
@@ -121,25 +121,25 @@ test('operations of one resource run one after the other, those of different res
 })
 
 describe('a start that fails because a program was ended', () => {
-  async function reasonAfter(tookMs: number, why: string) {
+  async function outcomeAfter(tookMs: number, why: string) {
     const start = async () => {
       await host.clock.advance(tookMs)
       return { ok: false, why }
     }
     const job = { id: 1, group: 'web', op: 'start', first: 0, last: 0 }
-    return (await performJob(job, [{ ...script('disk'), start }], host)).why
+    return performJob(job, [{ ...script('disk'), start }], host)
   }
 
   test.for(['looking at /dev/drbd0 and /srv', 'opening /dev/drbd0', 'drbdsetup events2 --now r0'])(
     'does not count as killed, if that was only %s',
     async command => {
-      const why = await reasonAfter(10_000, `${command}: still running after 10 s, killed`)
-      expect([wasKilled(why), why]).toEqual([false, `disk: ${command}: no answer within 10 s`])
+      const why = `${command}: still running after 10 s, killed`
+      expect(await outcomeAfter(10_000, why)).toEqual({ ok: false, why: `disk: ${why}` })
     },
   )
 
   test.for(['fsck.ext4 -p /dev/drbd0: still running after 60 s, killed', 'it has not ended'])(
     'counts as killed at the time limit of the start: %s',
-    async why => expect(wasKilled(await reasonAfter(defaultTimeouts.startMs, why))).toBe(true),
+    async why => expect(await outcomeAfter(defaultTimeouts.startMs, why)).toMatchObject({ isKilled: true }),
   )
 })

@@ -59,9 +59,7 @@ describe('resolve', () => {
       }
       return meaningOf({ name: 'web', agent: 'web', args: [], address: false }, context('web'), files)
     }
-    expect(meaning(['/run/systemd/system', '/lib/systemd/system/web.service'])).toBe(
-      'web is the systemd unit web.service; /etc/init.d/web is not used',
-    )
+    expect(meaning(['/run/systemd/system', '/lib/systemd/system/web.service'])).toBeUndefined()
     expect(meaning(['/run/systemd/system'])).toBe(
       'web is the init script /etc/init.d/web; Tandem runs it, but systemd 260 and later ignore init scripts: write a unit /etc/systemd/system/web.service in its place',
     )

@@ -108,7 +108,9 @@ describe('tandem drill', needs('root', 'nftables'), () => {
       expect(web!.outageBackS).toBeLessThan(web!.outageS!)
       await expectAsBefore()
     }
-    expect((await type(alpha, 'status')).out).toMatch(/if alpha dies now: .* \(measured \d+ \w+: \d+\.\d s\)/)
+    expect((await type(alpha, 'status')).out).toMatch(
+      /if alpha dies now: .* \(measured \d+ \w+: running again after \d+\.\d s\)/,
+    )
     expect(metricsText((await status(alpha))!)).toMatch(/tandem_drill_failover_seconds\{.*group="web".*\} \d/)
     expect((await type(alpha, 'drill', 'list')).out).toMatch(/network +passed .* web from alpha to beta/)
   }, 600_000)

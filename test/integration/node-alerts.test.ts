@@ -119,6 +119,21 @@ test('a group fails on beta: one node reports it, and the other one does if the 
   ])
 })
 
+test('a message that has been delivered is not sent again after the death of its sender', async () => {
+  await startPair()
+  misbehave(beta, 'db.start-fails')
+  rmSync(join(beta.host.dir, 'svc', 'db.up'))
+  await untilSent(1)
+  await outlast([alpha, beta], 12_000)
+  await powerLoss(testbed, beta)
+  await untilSent(2)
+  await outlast([alpha], 3_000)
+  expect([...sent()].sort()).toEqual([
+    'alpha: tandem: beta died',
+    'beta: tandem: svc::db runs on alpha (one of its resources failed too often on beta)',
+  ])
+})
+
 test('one of three nodes dies: one of the others sends one message', async () => {
   const haresources = 'gamma svc::web\nalpha svc::db\nbeta svc::extra\n'
   await startNodes(testbed, [alpha, beta, gamma], {

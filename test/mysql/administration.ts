@@ -13,6 +13,7 @@ import {
   outlast,
   powerLoss,
   restartManager,
+  runs,
   status,
   untilStatus,
 } from '../integration/nodeTestbed.ts'
@@ -22,6 +23,7 @@ import { isMysql } from './products.ts'
 import { newServer } from './server.ts'
 import { connectAsRoot } from './variations.ts'
 import {
+  bootAgain,
   crash,
   fillDisk,
   follow,
@@ -92,6 +94,39 @@ async function afterFullDisk(pair: WholePair): Promise<void> {
 }
 
 export const scenes: readonly Scene[] = [
+  {
+    name: 'all hosts lose power, and the server of the primary is late: the group waits there, not on its home',
+    async run(pair) {
+      await typeOk(pair, 'db1', `tandem switchover ${name}`)
+      await untilSwapped(pair)
+      await untilWell(pair)
+      const { testbed, primary, replica: home } = pair
+      await Promise.all(pair.members.map(({ node }) => powerLoss(testbed, node)))
+      await bootAgain(pair, home)
+      await bootAgain(pair, primary, false)
+      const hasFailed = seen => group(seen, name).failedOn.length === 2
+      await untilStatus(home.node, 'both attempts', hasFailed, 90_000)
+      await outlast([home.node, primary.node], 3_000)
+      const { out } = await typeOn(pair, 'db1', 'tandem status')
+      const said = out.replace(/\s+/g, ' ')
+      assert.doesNotMatch(said, /ran last on db1/)
+      assert.match(said, /Start the database server of db2.*--accept-data-loss/)
+      await startServer(primary)
+      await untilStatus(primary.node, 'the group on db2', runs(name, 'db2'), 120_000)
+      await untilWell(pair)
+      assert.deepEqual(await lostRows(pair), [])
+    },
+  },
+  {
+    name: 'a new table of MyISAM or MEMORY gets a warning, which ends with its advice',
+    async run(pair) {
+      const { server, node } = pair.primary
+      await server.run('CREATE TABLE app.log (id INT) ENGINE=MyISAM', 'CREATE TABLE app.hits (id INT) ENGINE=MEMORY')
+      for (const words of [/`app`.`log` has the engine MyISAM/, /`app`.`hits` has the engine MEMORY/])
+        await server.run(/ALTER .*/.exec((await untilProblem(pair.primary, words)).fix)[0])
+      await untilStatus(node, 'no warning', ({ problems }) => !problems.some(({ code }) => code === 'TABLES'), 90_000)
+    },
+  },
   {
     name: 'a new password stops nothing, also over a restart of tandemd; by the manual it causes no problem at all',
     keys: 'monitor_interval = 500ms',

@@ -200,11 +200,15 @@ export async function reboot({ testbed, members }: WholePair, member: Member): P
   await bootAgain({ testbed }, member)
 }
 
-export async function bootAgain({ testbed }: Pick<WholePair, 'testbed'>, member: Member): Promise<void> {
+export async function bootAgain(
+  { testbed }: Pick<WholePair, 'testbed'>,
+  member: Member,
+  withServer = true,
+): Promise<void> {
   await powerOn(member.node)
   await writeHosts(testbed, member.node)
   await testbed.heal(member.node.name)
-  await startServer(member)
+  if (withServer) await startServer(member)
   startDaemon(testbed, member.node)
 }
 

@@ -71,3 +71,21 @@ test('the check of the schema finds a wrong, a missing and an unknown field', ()
   for (const part of ['/state must be equal', "/lease must have required property 'seconds'", '"colour"'])
     expect(errors).toContain(part)
 })
+
+const withMail = (mail, beta, problems = []) =>
+  withVerdict({
+    ...well,
+    problems,
+    groups: well.groups.map(one => (one.name === 'mail' ? { ...one, ...mail } : one)),
+    nodes: well.nodes.map(one => (one.name === 'beta' ? { ...one, ...beta } : one)),
+  })
+
+test.for([[[]], [['beta']]])('a group on a node without tandemd has the command of status; asking %j', ([checking]) => {
+  const advice = advise(toType('to bring it back', 'systemctl start tandemd', 'beta'))
+  const status = withMail({ on: [], state: 'unknown', sinceS: 25 }, { state: 'sick' }, [
+    { level: 'error', code: 'SILENT', about: 'beta', text: 'tandemd on beta does not answer', ...advice },
+  ])
+  const { sign, title, fixes } = bandOf({ overview: overviewOf(status, { checking }) })!
+  expect([sign, title]).toEqual(['now', 'mail is out of reach'])
+  expect(fixes).toContainEqual(expect.objectContaining({ command: 'systemctl start tandemd', on: ['beta'] }))
+})

@@ -29,8 +29,12 @@ export function story(name: string): Status {
 /** With the fields that tandemd derives from the others. */
 export function judged(status: Status): Status {
   const groups = status.groups.map(group => {
-    const [, node, afterS] = / starts on (\S+) about (\d+) s/.exec(group.ifDies) ?? []
-    return { ...group, takeover: node ? { promised: true, node, afterS: Number(afterS) } : { promised: false } }
+    const [, node, detail, afterS] = / starts on (\S+) (about (\d+) s.*)/.exec(group.ifDies) ?? []
+    const [, why] = / would NOT start elsewhere (.*)/.exec(group.ifDies) ?? []
+    const takeover = node
+      ? { promised: true, outlook: 'starts', node, afterS: Number(afterS), detail }
+      : { promised: false, ...(why && { outlook: 'barred', detail: why }) }
+    return { ...group, takeover }
   })
   return withVerdict({ ...status, groups })
 }

@@ -101,7 +101,7 @@ describe('the view shows what the simulator says', needs(forPages), () => {
 
   test('without a model it says why, and offers the lessons', async () => {
     const { page } = await open(`${serve(undefined)}#what-if`)
-    expect(await textOf(page, 'main [role=alert]')).toMatch(/status 503.*tandem status/)
+    expect(await textOf(page, 'main [role=alert]')).toMatch(/tandemd does not answer.*tandem status/)
     await page.getByRole('link', { name: 'Three nodes' }).click()
     await answered(page, 'one of three nodes')
   })

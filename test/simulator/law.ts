@@ -1,6 +1,6 @@
 /** Checks the safety rules after every event, based on the actual state of the hosts and not on what the nodes report. */
 
-import { type GroupName, isHealthCheck, type Job, type NodeId, wasKilled } from '../../src/common/types.ts'
+import { type GroupName, isHealthCheck, type Job, type NodeId } from '../../src/common/types.ts'
 import { isInvalid } from '../../src/core/copies.ts'
 import type { Event, OrderAnswer } from '../../src/core/events.ts'
 import { invariants } from '../../src/core/invariants.ts'
@@ -275,7 +275,8 @@ export class Law extends DataHistory {
         return
       case 'job-failed':
         this.recordOf(host).excuses.jobEnded(note.job.group)
-        if (note.job.op === 'start' && wasKilled(note.why)) this.recordOf(host).killed.add(note.job.group)
+        if (note.job.op === 'start' && note.why.includes('killed at its time limit'))
+          this.recordOf(host).killed.add(note.job.group)
         return
       case 'resource-failed':
         this.recordOf(host).killed.delete(note.group)

@@ -133,3 +133,50 @@ test('a restart after a failure is no move that needs nobody', () => {
     expect(renderBrief(status, { width: 100, height: 24, color: false })).toContain('cause: mail has failed on beta')
   }
 })
+
+test('a log is to be read on the node where the start has failed, not on the one that has the group now', () => {
+  const seen = { failedOn: ['alpha'], state: 'alone' }
+  const clear = toType('then', 'tandem clear mail', 'alpha')
+  const alpha = withMail({ ...seen, ...advise(toType('to see why', 'journalctl -u broken'), clear) })
+  for (const status of statuses({ alpha, beta: withMail({ ...seen, ...advise(clear) }) }, { alpha: failing('broken') }))
+    expect(bandOf({ overview: overviewOf(status) }).fixes.map(({ command, on }) => `${on}: ${command}`)).toEqual([
+      'alpha: journalctl -u broken',
+      'alpha: tandem clear mail',
+    ])
+})
+
+test('the band says once that a node is sick, and has the command of a maintenance once', () => {
+  const end = advise(toType('to end it', 'tandem maintenance off'))
+  const problems = [
+    error('SICK', 'beta is sick: its check fails', { about: 'beta', summary: 'beta is sick', ...advise('repair it') }),
+    error('MAINTENANCE', 'db is in maintenance', { about: 'alpha', ...end }),
+  ]
+  const seen = { problems, groups: well.groups.map(one => ({ ...one, state: 'alone', ...end })) }
+  for (const status of statuses({ alpha: seen, beta: seen })) {
+    const { title, reasons, fixes } = bandOf({ overview: overviewOf(status) })
+    expect([title, ...reasons].join().match(/is sick/g)).toHaveLength(1)
+    expect(fixes.flatMap(({ command }) => command ?? [])).toEqual(['tandem maintenance off'])
+  }
+})
+
+test('each group stays a cause, in the same order on both nodes, and the same words stand once', () => {
+  const alone = { state: 'alone', takeover: { promised: false, why: 'the other node lacks a program' } }
+  const seen = { groups: well.groups.map(one => ({ ...one, ...alone })) }
+  for (const status of statuses({ beta: seen, alpha: seen })) {
+    expect(status.causes.map(({ group }) => group)).toEqual(well.groups.map(({ name }) => name))
+    expect(causesOf(status)).toHaveLength(1)
+  }
+})
+
+test('no cause sends the reader to a dead node', () => {
+  const nodes = well.nodes.map(one => (one.name === 'beta' ? { ...one, state: 'dead' } : one))
+  const [status] = statuses({ alpha: { nodes, ...withMail({ on: ['alpha'], owner: 'alpha', failedOn: ['beta'] }) } })
+  expect(status.causes.map(({ code }) => code)).toEqual(['NODE'])
+})
+
+test('the witness says on each display that it does not know the groups', () => {
+  const nodes = well.nodes.map(one => (one.here ? { ...one, witness: true } : one))
+  const [status] = statuses({ alpha: { nodes, groups: [] } })
+  expect(pluginOutput(status)[1]).toMatch(/^TANDEM OK - all well: the witness does not know the groups/)
+  expect(bandOf({ overview: overviewOf(status) }).reasons).toEqual(['the witness does not know the groups'])
+})

@@ -1,13 +1,8 @@
-/**
- * The interface of agents. An agent starts, stops and monitors one type of resource. Its `bind` checks the
- * arguments of one resource and returns the operations for it. Each operation is safe to repeat.
- */
-import type { AdviceStep } from '../../common/advice.ts'
 import type { Installer } from '../../common/packages.ts'
 import type { Group, GroupName, NodeId, Outcome, Resource, ResourceFacts } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'
 import type { ProblemText } from '../../config/problem.ts'
-import type { Finding, GroupStatus } from '../../protocol/status.ts'
+import type { Finding, GroupStatus, Wording } from '../../protocol/status.ts'
 import type { ServiceAddress } from './addresses.ts'
 import type { Copies } from './copies.ts'
 import type { Host } from './host.ts'
@@ -38,11 +33,7 @@ export const timeoutsFor = (usual: Timeouts, { operations }: Pick<BindContext, '
 })
 
 /** Why this node has no usable agent for a resource, for example because its script was removed. */
-export interface NoAgent {
-  readonly why: string
-  /** How to make the agent usable again, if `why` does not say so. */
-  readonly fix?: string
-  readonly commands?: readonly AdviceStep[]
+export interface NoAgent extends Wording {
   /** True if the resource might still run: it was started here before its agent became unusable, and not seen stopped since. */
   readonly mayRun: boolean
 }
@@ -205,7 +196,7 @@ export interface Guard {
 }
 
 /** A problem of the data, or only its text. */
-export type DataProblem = string | (Pick<Finding, 'text'> & Partial<Finding>)
+export type DataProblem = string | (Wording & Partial<Finding>)
 
 export const wholeProblem = (one: DataProblem): Finding => ({
   level: 'error',

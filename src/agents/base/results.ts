@@ -2,7 +2,7 @@
 
 import { type Advised, advise, endingWith, toType, withFix } from '../../common/advice.ts'
 import type { Outcome, ProbeStatus } from '../../common/types.ts'
-import type { Finding } from '../../protocol/status.ts'
+import type { Finding, Wording } from '../../protocol/status.ts'
 
 export const done: Outcome = { ok: true }
 export const failed = (why: string): Outcome => ({ ok: false, why })
@@ -28,12 +28,6 @@ export interface Seen {
   readonly isBroken?: true
   /** Set if a restart on this node would not help, so that the group moves at once. */
   readonly isFinal?: true
-}
-
-/** A server or program does not let Tandem in. That is no failure: its clients may be served, and a restart would not cure it. */
-export interface Refusal {
-  readonly why: string
-  readonly advice: Advised
 }
 
 /** With this line, a script or the command of a check says that a server has turned it away. */
@@ -65,7 +59,7 @@ export const isProblem = (value: unknown): value is ResourceProblem =>
  * A finding of an agent, which gets its code from the one who asks. An error: a start would fail now. A warning: it might fail, or another
  * program might start the resource. The text ends with the advice.
  */
-export interface Hindrance extends Pick<Finding, 'level' | 'text' | 'commands'> {
+export interface Hindrance extends Wording, Pick<Finding, 'level'> {
   /**
    * Set if the problem is that the host starts the resource at boot, without Tandem. This is reported for running resources too.
    */
@@ -104,7 +98,7 @@ export const startsAtBoot = (text: string, advice?: Advised): Hindrance => ({
 })
 
 /** The failure of a start that this has prevented. */
-export const failedBy = ({ text, commands }: Pick<Hindrance, 'text' | 'commands'>): Outcome => ({
+export const failedBy = ({ text, commands }: Wording): Outcome => ({
   ok: false,
   why: text,
   ...(commands && { commands }),

@@ -1,4 +1,5 @@
 /** Runs the check that agents.ini has for a resource: once, or after a start until the resource works. */
+
 import { exactSpan, seconds } from '../../common/duration.ts'
 import { withoutSecrets } from '../../common/secretText.ts'
 import type { Outcome } from '../../common/types.ts'
@@ -6,24 +7,23 @@ import { clean } from '../../common/untrustedText.ts'
 import type { Check, CheckCommand } from '../../config/check.ts'
 import { withoutArguments } from '../../config/hider.ts'
 import type { Operations } from '../../config/operations.ts'
+import type { Finding, Wording } from '../../protocol/status.ts'
 import { type Clock, ownMs, ownTime } from '../../system/clock.ts'
 import { pathOf } from '../../system/program.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { done, failed, type Refusal, refusalLine, thenCheck } from '../base/results.ts'
+import { done, failed, refusalLine, thenCheck } from '../base/results.ts'
 import { type AtEnd, type CheckFailure, inTime } from './inTime.ts'
 import { askPort } from './network.ts'
 import { askPage, letInAdvice, notLetIn } from './page.ts'
 
 /** What a check has found that no restart would cure. */
-export interface Remark {
-  readonly level: 'warning' | 'error'
-  readonly text: string
-}
+export type Remark = Pick<Finding, 'level' | 'text'>
 
 /**
- * Returns why the check fails or is turned away, in one line that begins with the check; undefined if it passes. Never rejects.
+ * Returns why the check fails, in one line that begins with the check; undefined if it passes. Never rejects. A server that turns the
+ * check away gives a `Wording`. That is no failure: its clients may be served, and a restart would not cure it.
  * @param onRemarks gets the lines `tandem-warning: TEXT` and `tandem-error: TEXT` of a command that has passed, or undefined.
  */
 export async function tryCheck(
@@ -32,20 +32,20 @@ export async function tryCheck(
   host: Host,
   cancel?: AbortSignal,
   onRemarks?: (remarks: readonly Remark[] | undefined) => void,
-): Promise<string | Refusal | undefined> {
+): Promise<string | Wording | undefined> {
   const answer = await ask(check, resource, host, cancel)
   onRemarks?.('remarks' in answer ? (answer.remarks as Remark[]) : undefined)
   if (!('failure' in answer)) return undefined
   const why = withoutSecrets(clean(`${check.target.shown}: ${answer.failure}`))
   if (!('isRefusal' in answer)) return why
   const ofCommand = thenCheck('let the check in at the service, or correct the check')
-  return { why, advice: check.target.by === 'command' ? ofCommand : letInAdvice('agents.ini') }
+  return { text: why, ...(check.target.by === 'command' ? ofCommand : letInAdvice('agents.ini')) }
 }
 
 /** For an operator who tries the check: a refusal counts as a failure. */
 export async function runCheck(...args: Parameters<typeof tryCheck>): Promise<string | undefined> {
   const found = await tryCheck(...args)
-  return typeof found === 'object' ? found.why : found
+  return typeof found === 'object' ? found.text : found
 }
 
 const mostRemarks = 10

@@ -6,6 +6,7 @@
 import { withFix } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import { beforeQuote } from '../../common/words.ts'
 import { ownMs, pause } from '../../system/clock.ts'
 import { toInstall } from '../../system/installAdvice.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
@@ -289,6 +290,6 @@ export function readCheck(
   if (end.code === 1) return { note: `${program} has corrected ${device}: ${said}` }
   const result =
     end.code & 4 ? 'some errors were not corrected' : end.code & 2 ? 'a reboot is needed' : 'the check could not run'
-  const why = `${program} ${device}: ${result} (exit code ${end.code}), it said: ${said}`
+  const why = `${program} ${device}: ${result} (exit code ${end.code})${beforeQuote}${said}`
   return end.code & 4 ? { failed: why, needsRepair: true } : { failed: why }
 }

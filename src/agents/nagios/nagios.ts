@@ -144,7 +144,12 @@ function bound(args: Arguments, context: BindContext): Bound {
       const health = await checkHealth(host, { resource, action: 'monitor' }, config)
       if (health.status !== 'running') return health
       const found = await warningsOf(host, config, 'loaded')
-      troubles = found.map(({ text, fix }) => ({ level: 'warning', code: 'NAGIOS', text: `${resource}: ${text}`, fix }))
+      troubles = found.map(({ text, ...advice }) => ({
+        level: 'warning',
+        code: 'NAGIOS',
+        text: `${resource}: ${text}`,
+        ...advice,
+      }))
       return health
     },
     troubles: () => troubles,

@@ -1,6 +1,7 @@
 /** Finds settings of the daemon with which a take-over loses or repeats notifications. Each warning has the line to write. */
 
 import { dirname } from 'node:path'
+import type { Wording } from '../../protocol/status.ts'
 import type { BindContext } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { runPerl } from '../base/perl.ts'
@@ -24,14 +25,9 @@ interface Findings {
   readonly untold: readonly string[]
 }
 
-interface Warning {
-  readonly text: string
-  readonly fix: string
-}
-
 const write = (line: string, { path }: MainConfig): string => `write ${line} in ${path}`
 
-const rules: readonly ((found: Findings) => Warning | false)[] = [
+const rules: readonly ((found: Findings) => Wording | false)[] = [
   ({ config }) =>
     config.stateFile === undefined && {
       text: 'the daemon saves no state, so it repeats all notifications after a take-over',
@@ -86,7 +82,7 @@ export async function findWarnings(
   { resource, movingFolders = [] }: BindContext,
   config: MainConfig,
   { isNaemon, objects }: { readonly isNaemon: boolean; readonly objects: 'loaded' | 'written' },
-): Promise<readonly Warning[]> {
+): Promise<readonly Wording[]> {
   const cache = (objects === 'loaded' && config.objectCache) || ''
   const paths = [dirname(config.stateFile ?? '/'), dirname(config.tempFile), ...movingFolders]
   const [stateFolder, tempFolder, ...moving] = (await followLinks(paths, resource, host, config.account)) ?? []

@@ -2,7 +2,7 @@
 import { advise, toType } from '../../common/advice.ts'
 import { exactSpan } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
-import { killedText, type Outcome } from '../../common/types.ts'
+import type { Outcome } from '../../common/types.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed, failedWith } from '../base/results.ts'
@@ -82,7 +82,8 @@ async function startBeyondLimit({ doer, unit, look }: Work): Promise<Ran> {
 async function outcomeOfStart(work: Work, before: Family | undefined, ran: Ran): Promise<Outcome> {
   const { unit, limit } = work
   // The unit has a time limit of its own. systemctl names it only in the first of its lines.
-  if (!ran.ok && ran.output.includes('because a timeout was exceeded')) return killed(unit)
+  if (!ran.ok && ran.output.includes('because a timeout was exceeded'))
+    return killed(`${unit} was killed at its time limit by systemd (TimeoutStartSec)`)
   const goesOn = ran.end.by === 'timeout' && limit.isOwn
   if (!ran.ok && ran.end.by !== 'exit' && !goesOn) return outcomeOf(ran)
   if (!ran.ok && !goesOn) return failure(work, await failedUnit(work, before, ran), explain(ran))
@@ -90,7 +91,7 @@ async function outcomeOfStart(work: Work, before: Family | undefined, ran: Ran):
   const now = await settle(work, ({ main, needed }) => [main, ...needed].filter(one => isChanging(one) || hasJob(one)))
   if (isUnknown(now)) return failed(now.unknown)
   const [late] = now.late
-  if (late !== undefined) return failed(`${late.id} has not started within ${exactSpan(limit.ms)} (${killedText})`)
+  if (late !== undefined) return killed(`${late.id} has not started within ${exactSpan(limit.ms)}`)
   const missing = lacking(now.family).filter(one => !(endsAtOnce(one) && hasRun(one)))
   const culprit = missing.find(({ active }) => active === 'failed') ?? missing[0]
   if (culprit === undefined) return done
@@ -103,7 +104,7 @@ const hasRun = (unit: Unit): boolean => unit.active === 'inactive' && !wasUnmet(
 const saysOnlyState = ({ main, all }: Family): boolean =>
   all.length === 1 && !['Id', 'Type', 'ConditionResult'].some(property => property in main.has)
 
-const killed = (unit: string): Outcome => failed(`${unit} was ${killedText} by systemd (TimeoutStartSec)`)
+const killed = (why: string): Outcome => ({ ok: false, why, isKilled: true })
 
 /** The unit that made `systemctl start` fail: the unit itself, or one that it requires. */
 async function failedUnit({ asker, look }: Work, before: Family | undefined, ran: Ran): Promise<Unit | undefined> {
@@ -120,7 +121,7 @@ async function failedUnit({ asker, look }: Work, before: Family | undefined, ran
 /** Says why the unit has not started, so that nobody has to search the journal. */
 async function failure({ asker, beganMs }: Work, unit: Unit | undefined, otherwise: string): Promise<Outcome> {
   if (unit === undefined) return failed(otherwise)
-  if (unit.result === 'timeout') return killed(unit.id)
+  if (unit.result === 'timeout') return killed(`${unit.id} was killed at its time limit by systemd (TimeoutStartSec)`)
   const unmet = unit.active === 'inactive' ? await unmetSetting(asker, unit.id) : undefined
   if (unmet !== undefined) return failed(`${unit.id} was not started, because ${unmet} is false`)
   const line = await journalLine(asker, unit.id, beganMs)

@@ -166,7 +166,8 @@ async function checkResource(host: Host, resource: Resource, context: BindContex
   const checked = check && ({ check: why === undefined ? 'passes' : 'fails' } as const)
   const findings = why === undefined ? found : [might(why), ...found]
   const fault = scriptFault(resource, context, filesHere)
-  const isTold = fault === undefined || findings.some(({ text }) => text.includes(fault.text))
+  // A status call that the fault has spoilt names it.
+  const isTold = fault === undefined || status === 'unknown'
   return { ...about, status, ...checked, findings: isTold ? findings : [might(sayFault(fault)), ...findings] }
 }
 

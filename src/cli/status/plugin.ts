@@ -9,7 +9,7 @@ import { groupCalled } from '../../config/groupNames.ts'
 import type { GroupStatus, Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isDown, isHeard, isWell, runsSick, stateOfGroup } from '../../views/groupStates.ts'
-import { leadText } from '../../views/verdict.ts'
+import { leadOf, leadText, witnessRemark } from '../../views/verdict.ts'
 import { pluginCodes } from '../frame/pluginCodes.ts'
 import { renderStatus } from './renderStatus.ts'
 import { readStatus } from './statusCommand.ts'
@@ -17,7 +17,7 @@ import { groupRows } from './statusSentences.ts'
 
 type State = keyof typeof pluginCodes
 
-const stateOf: Readonly<Record<Status['state'], State>> = { ok: 'OK', degraded: 'WARNING', down: 'CRITICAL' }
+const stateOf = { ok: 'OK', warning: 'WARNING', degraded: 'WARNING', critical: 'CRITICAL', down: 'CRITICAL' } as const
 
 /** By default, Nagios reads only the first 4 KiB of a plugin's output. */
 const longestOutput = 4096
@@ -59,18 +59,17 @@ export function pluginOutput(status: Status, word?: string): [State, string] {
   return [state, within(longestOutput, firstLine(state, sentence, performanceData(shown)), page)]
 }
 
-function stateFor(status: Status, only: GroupStatus | undefined): State {
-  const state = stateOf[only === undefined ? status.state : stateOfGroup(only)]
-  const causes = status.causes?.filter(({ group }) => only === undefined || group === only.name) ?? []
-  if (causes.some(({ severity }) => severity === 'critical')) return 'CRITICAL'
-  return causes.some(({ severity }) => severity === 'warning') && state === 'CRITICAL' ? 'WARNING' : state
+/** A daemon of 0.5.0 tells no severity. */
+function stateFor({ severity, state, causes = [] }: Status, only: GroupStatus | undefined): State {
+  if (only === undefined) return stateOf[severity ?? state]
+  return stateOf[leadOf(causes.filter(({ group }) => group === only.name))?.severity ?? stateOfGroup(only)]
 }
 
 function clusterSentence(status: Status): string {
   if (status.state === 'down')
     return groupSentences({ ...status, groups: status.groups.filter(group => stateOfGroup(group) === 'down') })
   if (status.state === 'degraded') return leadText(status)
-  return ['all well', ...(status.groups.length > 0 ? [groupSentences(status)] : [])].join(': ')
+  return ['all well', ...(status.groups.length > 0 ? [groupSentences(status)] : witnessRemark(status))].join(': ')
 }
 
 /** Adds which checks fail on the sick nodes, because a notification often has only the first line. */

@@ -5,7 +5,7 @@ import type { Status } from '../../protocol/status.ts'
 import { columnSizes } from '../../system/table.ts'
 import { type Layout, painter, type Tone, type Toned, wrap } from '../../system/terminal.ts'
 import { answersOf, answerText, briefAnswersOf } from '../../views/answers.ts'
-import { causesOf, furtherCauses, keyOf, leadText } from '../../views/verdict.ts'
+import { causesOf, furtherCauses, keyOf, leadText, witnessRemark } from '../../views/verdict.ts'
 import { type Detail, type GroupRow, groupRows, type NodeRow, nodeRows, nodesSentence } from './statusSentences.ts'
 
 export interface RenderOptions extends Layout {
@@ -113,15 +113,12 @@ function nodeTable(rows: readonly NodeRow[], width: number): Line[] {
   return table(['node', 'state'], cells, rows, width)
 }
 
-const isWitness = ({ nodes }: Status): boolean => nodes.some(({ here, witness }) => here && witness)
-
 const whyNoGroups = (status: Status): string =>
-  isWitness(status)
-    ? 'the witness does not know the groups: type this command on another node'
-    : 'no groups: haresources is empty'
+  witnessRemark(status).map(text => `${text}: type this command on another node`)[0] ??
+  'no groups: haresources is empty'
 
 function groupTable(status: Status, rows: readonly GroupRow[], width: number): Line[] {
-  if (isWitness(status) || rows.length === 0) return [[whyNoGroups(status)]]
+  if (witnessRemark(status).length > 0 || rows.length === 0) return [[whyNoGroups(status)]]
   const cells = rows.map(row => [row.name, { text: row.state, tone: row.tone }, row.place, row.since])
   return table(['group', 'state', 'on', 'for'], cells, rows, width)
 }

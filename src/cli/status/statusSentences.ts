@@ -1,9 +1,8 @@
 /** The sentences of `tandem status` about nodes and groups. statusCommand.ts lays them out. */
 import { span } from '../../common/duration.ts'
 import { leaseFor } from '../../common/lease.ts'
-import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
-import { listed } from '../../common/words.ts'
+import { listed, listedAre, someOf } from '../../common/words.ts'
 import type {
   GroupStateWord,
   GroupStatus,
@@ -15,7 +14,6 @@ import type {
   Status,
 } from '../../protocol/status.ts'
 import type { Tone, Toned } from '../../system/terminal.ts'
-import { someOf } from '../../views/answers.ts'
 import { isFailed, runsSick } from '../../views/groupStates.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 
@@ -222,9 +220,6 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
       : '',
     attemptWords(group),
   ].filter(text => text !== '')
-  const fix =
-    group.fix ??
-    (group.failedOn.length > 0 ? `repair the cause, then type: tandem clear ${shellWord(group.name)}` : undefined)
   const bad = isBad(group) ? 'bad' : tone === 'good' ? 'warn' : tone
   const resources = resourceWords(status, group, level)
   const facts = [
@@ -236,7 +231,7 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
   const moved: Toned = { text: policy(status, group), tone: 'plain' }
   const sentences: (Toned | undefined)[] = [
     troubles.length > 0 ? { text: troubles.join('; '), tone: bad } : undefined,
-    fix !== undefined ? { text: `fix: ${fix}`, tone: 'plain' } : undefined,
+    group.fix !== undefined ? { text: `fix: ${group.fix}`, tone: 'plain' } : undefined,
     troubles.length === 0 || (!usual && level !== 'none') ? moved : undefined,
     resources,
     level === 'all' && facts.length > 0 ? { text: facts.join('; '), tone: 'dim' } : undefined,
@@ -247,17 +242,11 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
 
 /** Addresses with the same answer share a sentence. */
 function addressWords({ addresses = [] }: GroupStatus): string[] {
-  const same = new Map<string, string[]>()
-  for (const { address, answer, by = [], why } of addresses) {
-    const key =
-      answer === 'confirmed'
-        ? `confirmed by ${listed(by)}`
-        : `${answer === 'wrong' ? 'WRONG' : 'not confirmed'}: ${why}`
-    same.set(key, [...(same.get(key) ?? []), address])
-  }
+  const same = Map.groupBy(addresses, ({ answer, by = [], why }) =>
+    answer === 'confirmed' ? `confirmed by ${listed(by)}` : `${answer === 'wrong' ? 'WRONG' : 'not confirmed'}: ${why}`,
+  )
   return [...same].map(
-    ([key, all]) =>
-      `${all.length > 3 ? `${all.length} addresses` : listed(all)} ${all.length === 1 ? 'is' : 'are'} ${key}`,
+    ([key, all]) => `${all.length > 3 ? `${all.length} addresses are` : listedAre(all.map(one => one.address))} ${key}`,
   )
 }
 

@@ -8,7 +8,7 @@ import type { Cluster } from '../../core/state.ts'
 export const NoticesNote = v.record(v.string(), v.array(v.string()))
 export type NoticesNote = v.InferOutput<typeof NoticesNote>
 
-type Topic = 'drill' | 'errors' | 'hardware' | 'held-back' | 'taken-back' | `of ${string}`
+type Topic = 'drill' | 'errors' | 'hardware' | 'held-back' | 'sent' | 'taken-back' | `of ${string}`
 
 export interface Notices {
   /** Replaces what this node says on that topic. */

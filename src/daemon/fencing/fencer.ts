@@ -160,8 +160,7 @@ export function openFencer(options: FencerOptions): Fencer {
     })
     return [
       // This problem does not advise `tandem fence confirm`, because `tandem status` prints that advice for the dead node anyway.
-      ...(failed === undefined ? [] : [problem(failedText(node, failed))]),
-      ...tests.problemsOf(node),
+      ...(failed === undefined ? tests.problemsOf(node) : [problem(failedText(node, failed))]),
       ...(why === undefined ? [] : [problem(why, advice)]),
     ]
   }

@@ -14,7 +14,7 @@ import type { DeviceAnswer, PowerAnswer, PowerSwitch } from './powerSwitch.ts'
 export interface PowerTests {
   /** Call this with each new cluster state. Starts the tests that are due. */
   look(members: Pick<Membership, 'peers' | 'traces'>): void
-  /** What is wrong with the power switches of `node`. Empty if `node` is this host, or if its heartbeats do not arrive. */
+  /** What is wrong with the power switches of `node`. The last test counts until the node is known to be off. Empty for this host. */
   problemsOf(node: NodeId): readonly Finding[]
   /** When all power switches of that node last answered "on". */
   testedAtMs(node: NodeId): number | undefined
@@ -111,7 +111,7 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
         if (peers.has(node) && runs(node) && !isRunning && !finished.has(node) && isDue(node)) void test(node)
       }
     },
-    problemsOf: node => (peers.has(node) && runs(node) ? problemsOf(node) : []),
+    problemsOf: node => (peers.get(node)?.left === false && !peers.get(node)!.fenced ? problemsOf(node) : []),
     lastTest: node => last.get(node),
     testedAtMs(node) {
       const test = last.get(node)

@@ -3,12 +3,11 @@
  * runs all the time, and gives a verdict on this node. Any other check runs while its resource does, and reports it as failed.
  */
 
-import type { Refusal } from '../../agents/base/results.ts'
 import { withFix } from '../../common/advice.ts'
 import { type Group, type GroupName, isHealthCheck, type Resource } from '../../common/types.ts'
 import type { Check } from '../../config/check.ts'
 import { hostsAsked } from '../../config/checkAim.ts'
-import type { Finding } from '../../protocol/status.ts'
+import type { Finding, Wording } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 import { type AimFacts, wrongAim } from './checkAims.ts'
 import { type MonitorOptions, refusalProblem, steadyRun } from './monitors.ts'
@@ -42,7 +41,7 @@ export interface ChecksOptions extends AimFacts, Pick<MonitorOptions, 'operation
   /** Whether checks use the last known address of this host, because no name server answers. */
   isStale(host: string): boolean
   /** Runs a check once, and returns why it has failed, or that it was turned away. */
-  run(check: Check, resource: string, cancel: AbortSignal): Promise<string | Refusal | undefined>
+  run(check: Check, resource: string, cancel: AbortSignal): Promise<string | Wording | undefined>
 }
 
 export interface Checks {
@@ -142,7 +141,7 @@ export function startChecks(options: ChecksOptions): Checks {
 function refusalIn(
   { say }: ChecksOptions,
   what: string,
-  found: string | Refusal | undefined,
+  found: string | Wording | undefined,
   before: Finding | undefined,
 ): Finding | undefined {
   const problem = typeof found === 'object' ? refusalProblem(what, found) : undefined

@@ -344,14 +344,14 @@ export function openLocalResources(
       ...all.flatMap(({ troubles }) => troubles?.() ?? []),
     ],
     missingAgents: () =>
-      withoutAgent().map(({ resource, why, fix, commands }) => ({
+      withoutAgent().map(({ resource, text, mayRun: _, ...advice }) => ({
         level: 'error',
         code: 'AGENT',
-        text: `${resource}: ${why}`,
-        ...(fix === undefined ? {} : { fix }),
-        ...(commands && { commands }),
+        text: `${resource}: ${text}`,
+        ...advice,
       })),
-    missingScripts: () => withoutAgent().flatMap(({ resource, why, mayRun }) => (mayRun ? `${resource}: ${why}` : [])),
+    missingScripts: () =>
+      withoutAgent().flatMap(({ resource, text, mayRun }) => (mayRun ? `${resource}: ${text}` : [])),
     findsCopy(group, at) {
       const own = boundAt(group, at)
       if (own.kind === 'systemd') return isShared(own) ? undefined : 'any'

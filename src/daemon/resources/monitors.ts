@@ -3,14 +3,14 @@
  * not run, looks for a second copy instead: a package upgrade, a socket or an administrator may have started one.
  */
 
-import type { Refusal, Seen } from '../../agents/base/results.ts'
+import type { Seen } from '../../agents/base/results.ts'
 import { advise, toType, withFix } from '../../common/advice.ts'
 import { type Group, holdsNothing } from '../../common/types.ts'
 import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
-import type { Finding } from '../../protocol/status.ts'
+import type { Finding, Wording } from '../../protocol/status.ts'
 import { holds, type Run } from '../../resources/run.ts'
 import type { Clock } from '../../system/clock.ts'
 import { ending, onEnd, repeat } from './repeat.ts'
@@ -75,10 +75,10 @@ export function steadyRun(state: Cluster, { name }: Group, at: number): Run | un
 }
 
 /** @param what the resource, and its group if it has only one. */
-export const refusalProblem = (what: string, { why, advice }: Refusal): Finding => ({
+export const refusalProblem = (what: string, { text, ...advice }: Wording): Finding => ({
   level: 'error',
   code: 'UNCHECKED',
-  text: `${what} cannot be checked: ${why}`,
+  text: `${what} cannot be checked: ${text}`,
   ...advice,
 })
 
@@ -113,7 +113,7 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
 
   function judge(before: Run, { status, why, blind, advice, isBroken, isFinal }: Seen): void {
     if (ended.aborted || running() !== before) return // discard the result: monitoring has ended, or the group changed during the check
-    options.onRefusal?.(name, advice && refusalProblem(`${name} of ${group.name}`, { why: why!, advice }))
+    options.onRefusal?.(name, advice && refusalProblem(`${name} of ${group.name}`, { text: why!, ...advice }))
     if (blind || advice) {
       // Do not report a failure. The core would try to stop the resource, but whatever prevents the check often prevents a stop.
       if (why !== blindWhy)

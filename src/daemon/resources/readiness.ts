@@ -221,9 +221,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
   }
 }
 
-export interface Shortage {
-  readonly level: 'error' | 'warning'
-  readonly text: string
+export interface Shortage extends Hindrance {
   /** The flag with which this node reports the shortage to the other nodes. */
   readonly flag?: NodeFlag
 }

@@ -4,7 +4,7 @@ import { advise, toType } from '../../common/advice.ts'
 import { confirmAdvice, type Isolation, isolations } from '../../common/reasons.ts'
 import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
 import { isolationAdvice, isolationText } from '../../core/lostNodes.ts'
-import { mustAsk, silenceFor, silenceText } from '../../core/silence.ts'
+import { isUnproven, mustAsk, silenceFor, silenceText } from '../../core/silence.ts'
 import { type Cluster, groupsWith } from '../../core/state.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
 import type { Finding, PingStatus } from '../../protocol/status.ts'
@@ -68,7 +68,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly Finding[] 
       {
         ...problem('SILENT', text),
         about: node,
-        ...(silence === 'not-fenced' && { commands: confirmAdvice(node).commands }),
+        ...(silence === 'not-fenced' && !isUnproven(c, peer) && { commands: confirmAdvice(node).commands }),
       },
     ]
   })

@@ -23,6 +23,7 @@ import type { Finding, GroupStatus, HearingStatus, LinkStatus, NodeStatus, Statu
 import { type AddressKnowledge, addressProblems, addressStatus, noFacts } from '../../views/addresses.ts'
 import { oldFilesText, withVerdict } from '../../views/causes.ts'
 import { copyProblems, type NewCopyCommand } from '../../views/copies.ts'
+import { withRemark } from '../../views/fates.ts'
 import { type GroupSurroundings, groupStatus, whyItWaits } from '../../views/groupStatus.ts'
 import { restlessProblems } from '../../views/moveHistory.ts'
 import { recordProblems } from '../../views/records.ts'
@@ -176,10 +177,9 @@ function withCutWarning(c: Cluster, group: Group, status: GroupStatus): GroupSta
 function withData(status: GroupStatus, { told = new Map() }: StatusFacts): GroupStatus {
   const own = [...told.values()].filter(({ group }) => group === status.name)
   if (own.length === 0) return status
-  const dataTexts = own.flatMap(({ ifDies }) => ifDies ?? [])
-  const ifDies = status.on.length > 0 ? [status.ifDies, ...dataTexts].join('; data: ') : status.ifDies
+  const ofData = own.map(({ ifDies }) => (ifDies && status.on.length > 0 ? `; data: ${ifDies}` : '')).join('')
   const waits = own.flatMap(one => one.waits ?? [])
-  return { ...status, ifDies, data: own.flatMap(({ lines }) => lines), ...(waits.length > 0 && { waits }) }
+  return { ...withRemark(status, ofData), data: own.flatMap(({ lines }) => lines), ...(waits.length > 0 && { waits }) }
 }
 
 const dataProblems = ({ config: { self } }: Cluster, { told = new Map() }: StatusFacts): Finding[] =>

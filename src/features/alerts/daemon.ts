@@ -19,6 +19,8 @@ import { openAlertFile, openOutbox } from './outbox.ts'
 import { firstAccepted, openSend } from './send.ts'
 
 const lookEveryMs = 2_000
+/** For so long after a message, the other nodes hear that they need not send it after the death of this node. */
+const tellSentMs = 60_000
 
 const needsTest = (code: string): boolean => rowOf(code).needsTest === true
 
@@ -32,6 +34,7 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   let cancel = (): void => undefined
   let closed = false
   let messages = 0
+  let sentUntilMs = 0
   let fault: string | undefined
   let notices: Notices | undefined
   let testAtMs = clock.nowMs() + testEveryMs
@@ -41,6 +44,7 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   const save = (): void => file.save({ queued: outbox.all(), told: watch.told() })
   const sendNow = (message: Message): readonly Promise<string | undefined>[] => {
     const { self, clusterName, nodes, alerts } = settings()
+    sentUntilMs = clock.nowMs() + tellSentMs
     return send(message, { ways: alerts, sender: { node: self, clusterName, nodes } })
   }
   const outbox = openOutbox({
@@ -83,8 +87,10 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
     const errorsOn = (other: NodeId): readonly string[] => (canSend(c, other) && notices?.of(other, 'errors')) || []
     for (const { by, ...news } of watch.look(c, status, clock.nowMs(), localTime(), errorsOn))
       outbox.add({ message: newMessage(hiddenIn(news, hide())), ...(by !== self && { by }) })
-    const successor = firstSender(c)
-    if (successor === self) outbox.takeOver(other => isDead(c, other))
+    const isSending = outbox.all().some(({ by }) => by === undefined)
+    notices?.post('sent', !isSending && clock.nowMs() < sentUntilMs ? ['all'] : [])
+    outbox.release(other => canSend(c, other as NodeId) && !!notices?.of(other as NodeId, 'sent')?.length)
+    if (firstSender(c) === self) outbox.takeOver(other => isDead(c, other))
   }
 
   async function lookCloser(): Promise<void> {

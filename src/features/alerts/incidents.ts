@@ -152,7 +152,10 @@ export function newWatch(): Watch {
       if (condition !== undefined) recorded.set(keyOf(condition), condition)
     },
     look(c, status, nowMs, when, errorsOn = () => []) {
-      const isMoving = status.groups.some(({ state }) => movingStates.has(state))
+      // A take-over that needs a faulty power switch is not about to end.
+      const isStalled = (owner: string): boolean =>
+        status.nodes.some(({ name, state, fence }) => name === owner && state === 'dead' && fence?.problems.length)
+      const isMoving = status.groups.some(({ state, owner }) => movingStates.has(state) && !isStalled(owner))
       const found = conditionsOf(c, status, [...recorded.values()], nowMs, errorsOn)
       const { begun, begunBy, ended, endedBy, ...next } = follow(incidents, found, c, isMoving, nowMs)
       incidents = next.incidents

@@ -13,24 +13,38 @@ import { type Cluster, ownerOf } from '../../core/state.ts'
 import { type AlertKind, kinds } from '../../protocol/alertKinds.ts'
 import { ownAlertOf, rowOf } from '../../protocol/findings.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
-import type { Finding, GroupStatus, NodeStatus, Status } from '../../protocol/status.ts'
-import { isDown, isServing, runsSick } from '../../views/groupStates.ts'
+import type { Finding, GroupStatus, NodeStatus, Status, Wording } from '../../protocol/status.ts'
+import { downText, isDown, isServing, runsSick } from '../../views/groupStates.ts'
 import { nodeAdvice } from '../../views/nodeAdvice.ts'
 import { isOutOfService, sicknessOf } from '../../views/sickness.ts'
 import { silenceProblem } from '../../views/silentAddresses.ts'
 import { maintenanceCommands } from '../../views/suspended.ts'
 import { furtherCauses } from '../../views/verdict.ts'
 
-export interface Condition {
+/** What follows the name of a group, node or link in a sentence, such as "runs on beta (alpha died)". */
+interface Phrase {
+  readonly text: string
+  /** After several names, if that differs. */
+  readonly plural?: string
+}
+
+const plurals = { is: 'are', has: 'have', does: 'do', runs: 'run', works: 'work', answers: 'answer', commits: 'commit' }
+
+const phrase = (verb: keyof typeof plurals, rest: string): Phrase => ({
+  text: `${verb} ${rest}`,
+  plural: `${plurals[verb]} ${rest}`,
+})
+
+export interface Condition extends Phrase {
   readonly kind: AlertKind
   /** For the kind `error`: the code of that error of the status. */
   readonly code?: string
   /** The group, node or link that has the problem. `kind`, `about` and `code` together identify the condition. */
   readonly about: string
-  /** What follows `about` in a sentence, for example "runs on beta (alpha died)". */
-  readonly text: string
-  readonly why?: string
-  readonly fix?: string
+  /** For the kind `moved`: where the group has gone. */
+  readonly to?: string
+  /** The reason and the cure. */
+  readonly found?: { readonly [Key in keyof Wording]?: Wording[Key] | undefined } | undefined
   /** The condition is reported after it has lasted for this time. */
   readonly forMs: number
   /** An absence shorter than this does not begin that time anew. */
@@ -58,13 +72,14 @@ const workMs = 20 * minuteMs
 export function conditionOf({ code, group, peer, move, node }: HistoryRecord): Condition | undefined {
   if (code === 'both-hold' && group !== undefined && peer !== undefined) {
     const text = `ran on ${[node, peer].sort().join(' and ')} at the same time`
-    const fix = `check the data of ${group}`
-    return { kind: 'twice', about: group, text, fix, forMs: 0, by: [node, peer].sort()[0] as NodeId }
+    const found = { fix: `check the data of ${group}` }
+    return { kind: 'twice', about: group, text, found, forMs: 0, by: [node, peer].sort()[0] as NodeId }
   }
   // Report only moves that a failure caused. Skip an old move that this node has only now learnt of (`earlier`): the nodes that
   // were up at that time have reported it.
   if (code !== 'assigned' || group === undefined || move === undefined || move.earlier || !isFailure(move.rule)) return
-  return { kind: 'moved', about: group, text: `runs on ${move.to} (${move.because})`, forMs: 0, by: move.epoch.minter }
+  const { to, because, epoch } = move
+  return { kind: 'moved', about: group, ...phrase('runs', `on ${to} (${because})`), to, forMs: 0, by: epoch.minter }
 }
 
 /**
@@ -113,23 +128,25 @@ function errorCondition(
 ): Condition {
   const { self } = c.config
   const { toldAs = [], forMs = minuteMs, isOfService } = ownAlertOf(code)!
-  const { text: why, fix } = problems.find(one => one.code === code && one.level === 'error')!
+  const found = problems.find(one => one.code === code && one.level === 'error')
   // That another node is unhealthy says nothing about this one.
   const tells = ({ kind, about }: Condition): boolean => toldAs.includes(kind) && (kind !== 'unfit' || about === self)
   const isTold = others.some(tells) || reporterOf(c, code, errorsOn) !== self
   const isWork = c.standing.disarmed || c.standing.maintained.size > 0 || nodes.some(({ standby }) => standby)
   const waitMs = isTold ? neverMs : isOfService && isWork ? workMs : forMs
   const text = `reports ${rowOf(code).what}`
-  return { kind: 'error', code, about: self, text, why, ...(fix && { fix }), forMs: waitMs, gapMs: 10_000, by: self }
+  return { kind: 'error', code, about: self, text, found, forMs: waitMs, gapMs: 10_000, by: self }
 }
 
 function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): readonly Condition[] {
   const { name: about, state, on, why, fix } = group
   if (state === 'halted' || c.standing.maintained.has(about as GroupName)) return []
-  const details = { about, ...(why === undefined ? {} : { why }), ...(fix === undefined ? {} : { fix }) }
-  if (state === 'stuck') return [{ kind: 'down', ...details, text: `runs only in part on ${on.join(', ')}`, forMs: 0 }]
-  if (state === 'blocked' || state === 'failed') return [{ kind: 'down', ...details, text: 'is DOWN', forMs: 0 }]
-  if (isDown(group)) return [{ kind: 'down', ...details, text: 'is DOWN', forMs: minuteMs }]
+  const details = { about, found: { text: why, fix } }
+  if (state === 'stuck')
+    return [{ kind: 'down', ...details, ...phrase('runs', `only in part on ${on.join(', ')}`), forMs: 0 }]
+  if (state === 'blocked' || state === 'failed')
+    return [{ kind: 'down', ...details, ...phrase('is', 'DOWN'), forMs: 0 }]
+  if (isDown(group)) return [{ kind: 'down', ...details, ...phrase('is', 'DOWN'), forMs: minuteMs }]
   // Report that the group cannot fail over only if the cause is not obvious. A node that is dead, sick or shut down gets its
   // own alert, and standby and disarm are orders of an operator.
   const isExplained = c.standing.disarmed || nodes.some(node => node.state !== 'up' || node.standby || node.leaving)
@@ -144,17 +161,16 @@ const neverMs = Number.POSITIVE_INFINITY
 function failingCondition(c: Cluster, { name: about, on, sickOn, why }: GroupStatus): Condition {
   const by = on.find(node => sickOn?.includes(node)) as NodeId
   const forMs = isOutOfService(c, about as GroupName, by) ? neverMs : 10_000
-  return { kind: 'failing', about, text: 'runs on a sick node', ...(why && { why }), forMs, by }
+  return { kind: 'failing', about, ...phrase('runs', 'on a sick node'), found: { text: why }, forMs, by }
 }
 
 /** The owner sends the message, because only it knows the cause. By then it has given the group away if it will. */
 function silentCondition(c: Cluster, group: Group): readonly Condition[] {
-  const problem = silenceProblem(c, group)
-  if (problem === undefined) return []
-  const { text: why, fix } = problem
+  const found = silenceProblem(c, group)
+  if (found === undefined) return []
   const by = ownerOf(c, group)
   const forMs = c.standing.maintained.has(group.name) ? neverMs : 10_000
-  return [{ kind: 'silent', about: group.name, text: 'does not answer', why, ...(fix && { fix }), forMs, by }]
+  return [{ kind: 'silent', about: group.name, ...phrase('does', 'not answer'), found, forMs, by }]
 }
 
 /** The node of the database sends the message, because only it sees its disks. A pause or a delay is what an administrator wants. */
@@ -166,31 +182,33 @@ function waitConditions(
   return (['commits', 'replication'] as const).flatMap(kind => {
     const wait = waits.find(({ who, cause }) => who === kind && cause !== 'pause' && cause !== 'delay')
     if (wait === undefined) return []
-    const [code, text, forMs] =
+    const [code, says, forMs] =
       kind === 'commits'
-        ? ['COMMITS-WAIT', 'cannot commit', 10_000]
-        : ['REPLICA-WAITS', 'has a replica that is held up', minuteMs]
-    const problem = problems.find(one => one.code === code && one.group === about && one.about === wait.node)
-    const details = problem && { why: problem.text, ...(problem.fix && { fix: problem.fix }) }
+        ? (['COMMITS-WAIT', { text: 'cannot commit' }, 10_000] as const)
+        : (['REPLICA-WAITS', phrase('has', 'a replica that is held up'), minuteMs] as const)
+    const found = problems.find(one => one.code === code && one.group === about && one.about === wait.node)
     const isPlanned = c.standing.maintained.has(about as GroupName)
-    return { kind, about, text, ...details, forMs: isPlanned ? neverMs : forMs, by: wait.node as NodeId }
+    return { kind, about, ...says, found, forMs: isPlanned ? neverMs : forMs, by: wait.node as NodeId }
   })
 }
 
 const diskOn = (node: string): string => `a data disk on ${node}`
 
 /** The node that has mounted the disk sends the message, because only it sees the disk. */
-function roomCondition({ config: { self } }: Cluster, { code, level, text: why, fix }: Finding): readonly Condition[] {
-  if (code !== 'FULL') return []
-  const [kind, text] = level === 'error' ? (['full', 'is full'] as const) : (['filling', 'is nearly full'] as const)
-  return [{ kind, about: diskOn(self), text, why, ...(fix && { fix }), forMs: 0, by: self }]
+function roomCondition({ config: { self } }: Cluster, found: Finding): readonly Condition[] {
+  if (found.code !== 'FULL') return []
+  const [kind, text] =
+    found.level === 'error' ? (['full', 'is full'] as const) : (['filling', 'is nearly full'] as const)
+  return [{ kind, about: diskOn(self), text, found, forMs: 0, by: self }]
 }
 
 const isGrave = ({ code, level }: Finding): boolean => code === 'REMARK' && level === 'error'
 
 function remarkCondition({ config: { self } }: Cluster, { problems }: Status): readonly Condition[] {
-  const why = problems.find(isGrave)?.text
-  return why ? [{ kind: 'remark', about: `a check on ${self}`, text: 'reports an error', why, forMs: 0, by: self }] : []
+  const found = problems.find(isGrave)
+  return found
+    ? [{ kind: 'remark', about: `a check on ${self}`, text: 'reports an error', found, forMs: 0, by: self }]
+    : []
 }
 
 /** Longer than the restart of a service usually takes. */
@@ -201,39 +219,35 @@ function sickCondition(c: Cluster, node: NodeId): readonly Condition[] {
   if (found === undefined) return []
   const { why, fix, isPlanned } = found
   const forMs = isPlanned ? neverMs : sickMs
-  return [{ kind: 'sick', about: node, text: 'is sick', why, fix, forMs, gapMs: sickMs, by: node }]
+  return [
+    { kind: 'sick', about: node, ...phrase('is', 'sick'), found: { text: why, fix }, forMs, gapMs: sickMs, by: node },
+  ]
 }
 
 function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): readonly Condition[] {
   const { config, standing } = c
   const { name: about, state, death, generation, why, fence } = node
-  const details = { about, ...(why === undefined ? {} : { why }) }
-  const unfit = state === 'sick' ? [{ kind: 'unfit' as const, ...details, text: 'is unhealthy', forMs: minuteMs }] : []
+  const unfit =
+    state === 'sick'
+      ? [{ kind: 'unfit' as const, about, ...phrase('is', 'unhealthy'), found: { text: why }, forMs: minuteMs }]
+      : []
   if (node.here) return unfit
   const lie = fence?.problems.find(({ code }) => code === 'NOT_OFF')
   if (lie !== undefined) return [{ ...fenceCondition(config.self, about, lie), forMs: 0 }]
-  if (state === 'unseen') return [{ kind: 'dead', about, text: 'is not heard yet', forMs: neverMs }]
+  if (state === 'unseen') return [{ kind: 'dead', about, ...phrase('is', 'not heard yet'), forMs: neverMs }]
   if (death === 'left') {
-    const { fix } = nodeAdvice(node)!
+    const found = { text: 'it has not come back, and can take over no group', ...nodeAdvice(node) }
     const forMs = standing.disarmed || node.standby ? workMs : minuteMs
-    return [
-      {
-        kind: 'dead',
-        about,
-        text: 'is shut down',
-        why: 'it has not come back, and can take over no group',
-        fix,
-        forMs,
-      },
-    ]
+    return [{ kind: 'dead', about, ...phrase('is', 'shut down'), found, forMs }]
   }
   if (state === 'dead') {
-    const known = death === 'doubted' || death === 'barred' ? 'is unreachable, but might be alive' : 'died'
-    const text = generation === undefined ? 'is missing' : known
-    const { fix } = nodeAdvice(node)!
+    const known =
+      death === 'doubted' || death === 'barred' ? phrase('is', 'unreachable, but might be alive') : { text: 'died' }
+    const says = generation === undefined ? phrase('is', 'missing') : known
+    const found = { text: why, ...nodeAdvice(node) }
     // A node without groups does not announce its restart. The move of a group is told at once, and this with it.
     const restartMs = Math.max(0, bridgeMs - config.timing.deadtimeMs)
-    return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? workMs : restartMs }]
+    return [{ kind: 'dead', about, ...says, found, forMs: standing.disarmed ? workMs : restartMs }]
   }
   if (state !== 'up') return unfit
   const links = node.links
@@ -241,8 +255,8 @@ function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): reado
     .map(link => ({
       kind: 'link' as const,
       about: linkBetween(link.name, config.self, about),
-      text: 'is dead',
-      fix: 'check the cable, the switch and the firewall',
+      ...phrase('is', 'dead'),
+      found: { fix: 'check the cable, the switch and the firewall' },
       forMs: minuteMs,
       // A link may be dead in one direction only.
       by: reporterOf(c, 'LINK', node => (node === about ? errorsOn(node) : [])),
@@ -256,12 +270,11 @@ function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): reado
  * after 30 s, and some management boards wrongly answer "off" for 3 minutes after their server starts. The node that ran the test
  * (`by`) sends the alert, because the other nodes do not know the result.
  */
-const fenceCondition = (by: NodeId, node: string, { text: why, fix }: Finding): Condition => ({
+const fenceCondition = (by: NodeId, node: string, found: Finding): Condition => ({
   kind: 'fence',
   about: switchOf(node),
-  text: 'is out of order',
-  why,
-  ...(fix === undefined ? {} : { fix }),
+  ...phrase('is', 'out of order'),
+  found,
   forMs: 5 * minuteMs,
   by,
 })
@@ -286,67 +299,61 @@ function endingSuspension(c: Cluster, nowMs: number): readonly Condition[] {
         ? ['the suspension of fail-over', 'tandem disarm --for 1h --reason WHY']
         : [`the maintenance of ${groups.join(', ')}`, maintenanceCommands(c, 'on', groups).join('; ')]
     const [text, fix] = [`ends in ${longSpan(endMs - nowMs)}`, `if the work takes longer, type: ${longer}`]
-    return { kind: 'suspended', about, text, fix, forMs: 20 * minuteMs, by: epoch.minter }
+    return { kind: 'suspended', about, text, found: { fix }, forMs: 20 * minuteMs, by: epoch.minter }
   })
 }
 
-/** What a message says about a condition that is over, such as "runs again on beta". Undefined: nothing is said about it. */
+/** What a message says about a condition that is over, such as "runs again on beta". False: nothing is said about it. */
 function overText(
-  { kind, about, text, code }: Condition,
+  { kind, about, text, code, to }: Condition,
   { groups, nodes, problems, node: self }: Status,
-): string | undefined {
+): Phrase | false {
   const group = groups.find(({ name }) => name === about)
   const node = nodes.find(({ name }) => name === about)
-  const on = group !== undefined && isServing(group) ? group.on.join(', ') : undefined
+  const on = group !== undefined && isServing(group) && group.on.join(', ')
+  // After a move, the other node reports the disk and the remarks.
+  const runsHere = groups.some(group => group.on.includes(self))
   switch (kind) {
     case 'twice':
-      return on && `runs only on ${on} again`
+      return !!on && phrase('runs', `only on ${on} again`)
     case 'down':
-      return on && `runs again on ${on}`
+      return !!on && phrase('runs', `again on ${on}`)
     case 'failing':
-      return on && group?.healthyOn?.includes(on) ? `works again on ${on}` : undefined
+      return !!on && !!group?.healthyOn?.includes(on) && phrase('works', `again on ${on}`)
     case 'silent':
-      return on && group?.answers ? `answers again on ${on}` : undefined
+      return !!on && !!group?.answers && phrase('answers', `again on ${on}`)
     case 'commits':
-      return on && `commits again on ${on}`
+      return !!on && phrase('commits', `again on ${on}`)
     case 'replication':
-      return on && 'has a replica that goes on again'
+      return !!on && phrase('has', 'a replica that goes on again')
     case 'remark':
-      return groups.some(group => group.on.includes(self)) ? 'reports no error any more' : undefined
+      return runsHere && { text: 'reports no error any more' }
     case 'full':
     case 'filling':
-      // After a move, the other node reports the disk.
-      return groups.some(group => group.on.includes(self)) && !problems.some(({ code }) => code === 'FULL')
-        ? 'has room again'
-        : undefined
+      return runsHere && !problems.some(({ code }) => code === 'FULL') && phrase('has', 'room again')
     case 'moved':
-      return on === undefined || group?.by === 'operator' || text.startsWith(`runs on ${on} `)
-        ? undefined
-        : `runs on ${on} now`
+      return !!on && group?.by !== 'operator' && on !== (to ?? on) && phrase('runs', `on ${on} now`)
     case 'dead':
-      return node?.state === 'up' ? 'is back' : undefined
+      return node?.state === 'up' && phrase('is', 'back')
     case 'unfit':
-      return node?.state === 'up' ? 'is healthy again' : undefined
+      return node?.state === 'up' && phrase('is', 'healthy again')
     case 'sick':
-      return groups.some(({ healthyOn }) => healthyOn?.includes(about)) ? 'is healthy again' : undefined
+      return groups.some(({ healthyOn }) => healthyOn?.includes(about)) && phrase('is', 'healthy again')
     case 'alone':
-      return group?.state === 'running' ? 'can fail over again' : undefined
-    case 'fence':
-      return nodes.some(
-        ({ name, state, fence }) => switchOf(name) === about && state === 'up' && !fence?.problems.length,
-      )
-        ? 'works again'
-        : undefined
-    case 'link':
-      return nodes.some(({ name, links }) =>
-        links.some(link => link.state === 'up' && linkBetween(link.name, self, name) === about),
-      )
-        ? 'works again'
-        : undefined
+      return group?.state === 'running' && { text: 'can fail over again' }
+    case 'fence': {
+      const owner = nodes.find(({ name }) => switchOf(name) === about)
+      return owner?.state === 'up' && !owner.fence?.problems.length && phrase('works', 'again')
+    }
+    case 'link': {
+      const isUp = ({ name, links }: NodeStatus): boolean =>
+        links.some(link => link.state === 'up' && linkBetween(link.name, self, name) === about)
+      return nodes.some(isUp) && phrase('works', 'again')
+    }
     case 'error':
-      return problems.some(one => one.code === code && one.level === 'error') ? undefined : `no longer ${text}`
+      return !problems.some(one => one.code === code && one.level === 'error') && { text: `no longer ${text}` }
     case 'suspended':
-      return undefined
+      return false
   }
 }
 
@@ -377,12 +384,13 @@ export function begunText(conditions: readonly Condition[], status: Status, when
   // names it already.
   const cause = dead !== undefined && ['down', 'failing', 'twice'].includes(first.kind) ? ` (${sentence([dead])})` : ''
   const alike = conditions.filter(({ kind, text }) => kind === first.kind && text === first.text)
-  const said = conditions.map(one => `${sentence([one])}${one.why === undefined ? '' : `: ${one.why}`}`)
+  const said = conditions.map(one => `${sentence([one])}${one.found?.text ? `: ${one.found.text}` : ''}`)
   // What only a lasting cause says has had its own message.
   const causes = furtherCauses(status).filter(
-    ({ code }) => !rowOf(code).isLasting && !conditions.some(one => one.code === code),
+    ({ code }) =>
+      !rowOf(code).isLasting && !conditions.some(one => one.code === code || (code === 'SICK' && one.kind === 'sick')),
   )
-  const fixes = [...conditions, ...causes].flatMap(({ fix }) => fix ?? [])
+  const fixes = [...conditions.map(({ found }) => found), ...causes].flatMap(one => one?.fix ?? [])
   const happened = [...said, ...causes.map(({ text }) => text)]
   return { subject: `${sentence(alike)}${cause}`, body: bodyOf(happened, status, when, fixes) }
 }
@@ -390,8 +398,8 @@ export function begunText(conditions: readonly Condition[], status: Status, when
 /** The message about problems that are over. Undefined if none is needed, for example because an operator moved the group back. */
 export function endedText(conditions: readonly Condition[], status: Status, when: string): Text | undefined {
   const over = conditions.flatMap(condition => {
-    const text = overText(condition, status)
-    return text === undefined ? [] : { ...condition, text }
+    const says = overText(condition, status)
+    return says ? { about: condition.about, ...says } : []
   })
   const [first] = over
   if (first === undefined) return undefined
@@ -402,13 +410,12 @@ export function endedText(conditions: readonly Condition[], status: Status, when
 }
 
 /** Joins conditions with the same text into one sentence: `web and db run on beta`, `web, db and 8 more run on beta`. */
-function sentence(alike: readonly Condition[]): string {
+function sentence(alike: readonly (Phrase & Pick<Condition, 'about'>)[]): string {
   const names = alike.map(({ about }) => about)
   const [first, second] = names as [string, string?]
-  const { text } = alike[0]!
+  const { text, plural = text } = alike[0]!
   if (second === undefined) return `${first} ${text}`
-  const several = text.replace(/^(?:runs|works|is)\b/, verb => (verb === 'is' ? 'are' : verb.slice(0, -1)))
-  return `${names.length === 2 ? `${first} and ${second}` : `${first}, ${second} and ${names.length - 2} more`} ${several}`
+  return `${names.length === 2 ? `${first} and ${second}` : `${first}, ${second} and ${names.length - 2} more`} ${plural}`
 }
 
 function bodyOf(happened: readonly string[], status: Status, when: string, fixes: readonly string[]): string {
@@ -440,5 +447,6 @@ function listed(lines: readonly string[]): readonly string[] {
 function groupLine(group: GroupStatus): string {
   const { name, state, on, why } = group
   if (isServing(group)) return `${name} runs on ${on.join(', ')}${runsSick(group) ? ', which is sick' : ''}`
-  return `${name} is ${state}${on.length > 0 ? ` on ${on.join(', ')}` : ''}${why === undefined ? '' : `: ${why}`}`
+  const is = state === 'failed' || (state === 'unknown' && on.length === 0) ? downText(group) : `${name} is ${state}`
+  return `${is}${on.length > 0 ? ` on ${on.join(', ')}` : ''}${why === undefined ? '' : `: ${why}`}`
 }

@@ -26,6 +26,8 @@ export interface Outbox {
   add(queued: Queued): void
   /** Sends the messages that dead nodes should have sent. */
   takeOver(isDead: (node: string) => boolean): void
+  /** Drops the copies of the messages that these nodes have delivered. */
+  release(hasSent: (node: string) => boolean): void
   all(): readonly Queued[]
   /** Describes the messages that could not be delivered so far. Undefined: there are none. */
   waiting(): WaitingAlerts | undefined
@@ -49,6 +51,8 @@ const messagesMax = 100
 const oldestMs = 24 * 60 * 60_000
 /** How long to keep the copy of a message that another node has to send. If that node lives so long, we assume that it sent it. */
 const takeOverMs = 10 * 60_000
+/** By then the other node has written the same message, and has told that it waits. */
+const lagMs = 5_000
 /** The minimum time between the starts of two alert programs. Starting a hundred at once would block the manager for a moment. */
 const paceMs = 50
 
@@ -125,6 +129,10 @@ export function openOutbox({ clock, send, onChange, say, pauseMs = 10_000 }: Out
         onChange()
         schedule()
       }
+    },
+    release(hasSent) {
+      for (const [id, { by, addedAtMs }] of items)
+        if (by !== undefined && clock.nowMs() - addedAtMs >= lagMs && hasSent(by) && items.delete(id)) onChange()
     },
     all: () => [...items.values()].map(({ message, by }) => ({ message, ...(by === undefined ? {} : { by }) })),
     waiting() {

@@ -13,7 +13,7 @@ export function renderDrill(drill: DrillRecord, width: number): string {
   const lines = [
     ...drill.groups.flatMap(group => (group.phases.length === 0 ? [] : ['', ...groupLines(group, drill.kind)])),
     '',
-    ...wrap(`drill ${verdictOf(drill)}${undone}`, width),
+    ...wrap(`drill ${verdictOf(drill).join(': ')}${undone}`, width),
   ]
   return lines.map(line => `${line}\n`).join('')
 }

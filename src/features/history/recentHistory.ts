@@ -1,12 +1,12 @@
 /** The newest records, the last move and the last fail-over. They are in memory, so that an open web page causes no disk reads. */
 
 import { isFailure } from '../../common/reasons.ts'
+import { someOf } from '../../common/words.ts'
 import { inPresentForm } from '../../earlier/history.ts'
 import type { RecentRecord } from '../../protocol/overview.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { FailoverStatus, Status } from '../../protocol/status.ts'
 import { isEnd, type Timeline, timelineOf } from '../../protocol/timeline.ts'
-import { someOf } from '../../views/answers.ts'
 
 export interface RecentHistory {
   /** Takes each record, oldest first. */
@@ -102,7 +102,12 @@ export function newRecentHistory(): RecentHistory {
         level,
         text: more.length === 0 ? text : `${text}; likewise for ${someOf(more)}`,
       })),
-    lastMove: () => last && timelineFor(last),
+    lastMove() {
+      // A fail-over has one time: that of its slowest group.
+      const together = last && failover.has(last.decision.event!) ? [...failover.values()] : []
+      const isOver = together.length > 0 && together.every(one => one.hasEnded && timelineFor(one).state === 'done')
+      return isOver ? together.map(timelineFor).sort((a, b) => b.totalMs - a.totalMs)[0] : last && timelineFor(last)
+    },
     withFailover: status =>
       failover.size === 0 ? status : { ...status, lastFailover: summaryOf([...failover.values()]) },
   }

@@ -2,6 +2,7 @@
  * What speaks against a take-over of a group: the other node has other settings or packages, or has never served the data of
  * the group. Only settings that choose other data prevent it (dataChoices.ts), and other uids end its promise (dataOwners.ts).
  */
+
 import { join } from 'node:path'
 import * as v from 'valibot'
 import { advise, toType } from '../../common/advice.ts'
@@ -26,6 +27,7 @@ import { hasData } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { readStoredNow } from '../../system/storedFile.ts'
+import { withRemark } from '../../views/fates.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
 import { compareChoices } from './dataChoices.ts'
 import { dataOwners } from './dataOwners.ts'
@@ -89,7 +91,7 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
     const isUntried =
       successor === tools!.settings.self ? !served.has(name) : tools!.facts.of(successor as NodeId)?.has(untried(name))
     return isUntried
-      ? { ...group, ifDies: `${group.ifDies} (not tried on ${successor})`, takeover: { ...takeover, untried: true } }
+      ? withRemark({ ...group, takeover: { ...takeover, untried: true } }, ` (not tried on ${successor})`)
       : group
   }
 

@@ -2,7 +2,7 @@
  * Simulates the agents (scripts that start, stop and check resources) of one host. They take time, and they can fail, hang until
  * they are killed, or report a wrong result.
  */
-import { type Group, isHealthCheck, type Job, killedText, type Outcome, type ProbeStatus } from '../../common/types.ts'
+import { type Group, isHealthCheck, type Job, type Outcome, type ProbeStatus } from '../../common/types.ts'
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
 import { chance } from './random.ts'
 import { allowAddresses, tellKept } from './renewer.ts'
@@ -41,7 +41,8 @@ export function runJob(host: SimHost, manager: Manager, job: Job): void {
           world.rules.resourceAppeared(host, job.group)
         }
       }
-      if (behaviour === 'start-hangs') return finish(timeoutMs, () => failed(`no answer, ${killedText}`))
+      if (behaviour === 'start-hangs')
+        return finish(timeoutMs, () => ({ ...failed('no answer, killed at its time limit'), isKilled: true }))
       if (address) {
         const atMs = tookMs * random()
         allowAddresses(host, job.holdUntilMs)

@@ -3,7 +3,6 @@
 import { credentialsOfSetup } from '../../agents/mysql/config/credentials.ts'
 import { memoryFiles } from '../../agents/mysql/pair/memory.ts'
 import { scriptOf } from '../../agents/mysql/reseed/backupHost.ts'
-import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/reseed/dumpLimits.ts'
 import { riskyNames } from '../../agents/mysql/sql/riskySettings.ts'
 import {
   flavourOf,
@@ -13,6 +12,7 @@ import {
   systemSchemas,
   unsupported,
 } from '../../agents/mysql/sql/statements.ts'
+import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/sql/tables.ts'
 import { caught, failIf, failure, orElse, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'

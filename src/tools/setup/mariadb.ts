@@ -1,8 +1,9 @@
 /** Asks the running server of MariaDB or MySQL, and gives it settings that count last. */
 
 import { posix } from 'node:path'
-import { type Select, tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
+import type { Select } from '../../agents/mysql/reseed/dumpLimits.ts'
 import { flavourOf, statementsFor } from '../../agents/mysql/sql/statements.ts'
+import { tablesWithoutTransactions } from '../../agents/mysql/sql/tables.ts'
 import { attempt, caught, Failure, failure, reworded } from '../../common/failure.ts'
 import { isMine } from '../../common/hostNetwork.ts'
 import { boundAddresses, isHostName, isWildcard, withAddresses } from '../../common/listening.ts'

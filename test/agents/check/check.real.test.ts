@@ -8,7 +8,6 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { runCheck } from '../../../src/agents/check/check.ts'
 import { inTime } from '../../../src/agents/check/inTime.ts'
-import { wasKilled } from '../../../src/common/types.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
 import { runner } from '../../../src/system/runner.ts'
@@ -144,7 +143,6 @@ describe('a command', () => {
     await vi.advanceTimersByTimeAsync(20_000)
     const why = await answer
     expect(why).toBe('sh: no end within 20 s')
-    expect(wasKilled(why!)).toBe(false)
     await expect.poll(() => isAlive(Number(readFileSync(file, 'utf8')))).toBe(false)
   })
 

@@ -181,7 +181,7 @@ describe('time limits', () => {
     const { clock, start } = slowSystemd({ 'db.service': { TimeoutStartUSec: '2min', Job: '17' } })
     const outcome = start()
     await clock.advance(3 * minuteMs)
-    expect(outcome()).toEqual({ ok: false, why: 'db.service has not started within 130 s (killed at its time limit)' })
+    expect(outcome()).toEqual({ ok: false, why: 'db.service has not started within 130 s', isKilled: true })
   })
 
   test('the limit of agents.ini is kept exactly', async () => {

@@ -45,7 +45,7 @@ describe('the page', () => {
 
   test('fits a screen of 24 lines if all is well, also with twelve groups', () => {
     const status = load('all-well')
-    const groups = Array.from({ length: 12 }, (_, i) => ({ ...status.groups[0]!, name: `service-${i}` }))
+    const groups = Array.from({ length: 12 }, (_, i) => ({ ...status.groups[0]!, name: `db-${i}` }))
     expect(
       plainly({ ...status, groups })
         .trimEnd()

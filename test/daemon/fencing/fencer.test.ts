@@ -297,6 +297,14 @@ test('a power switch that does not answer is shown at once, and asked again afte
   expect(world.log.at(-1)).toBe('info: the power switch of beta answers as it should')
 })
 
+test('a power switch that does not answer stays a problem when its node falls silent', async () => {
+  const world = await newWorld()
+  world.plugs['b']!.says = 'error'
+  await world.hear(5)
+  await world.silence(deadS + 2)
+  expect(texts(world)).toContain('error: the power switch of beta does not answer: b: exit code')
+})
+
 test('alpha has just booted, and its fence program needs 15 s to start: that is no failure', async () => {
   const world = await newWorld()
   world.plugs['b']!.takes = 15

@@ -35,7 +35,7 @@ function setUp(own = groups, keys = {}, memory = new Map()) {
       asked.push(resource)
       if (hanging.has(resource)) await new Promise(() => {})
       if (slow.ms > 0) await new Promise<void>(resolve => clock.after(slow.ms, resolve))
-      if (refusing.has(resource)) return { why: 'answers 401', advice: advise('correct the password') }
+      if (refusing.has(resource)) return { text: 'answers 401', ...advise('correct the password') }
       return failing.has(resource) ? 'down' : undefined
     },
     post: event => posted.push(event),

@@ -106,6 +106,8 @@ describe('DRBD under a group', () => {
     expect(statusFrom(core).headline).toBe(`DEGRADED: ${name} runs, but no other node could take it`)
     expect(group(statusFrom(core), name).takeover).toEqual({
       promised: false,
+      outlook: 'barred',
+      detail: expect.stringMatching(/^\(beta reports/),
       why: expect.stringMatching(/^beta reports.*type there/),
     })
     core.hear({})
@@ -196,7 +198,7 @@ describe('what a group waits for', () => {
     expect(why()).toContain('--accept-lost-nodes')
     core.post({ type: 'wrong-key', is: true })
     expect(why()).toBe(
-      'beta is silent, and "split_policy wait" forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive: make authkeys equal on the nodes that run groups, then type on each: tandem reload',
+      'beta is silent, and "split_policy wait" forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive; make authkeys equal on the nodes that run groups, then type on each: tandem reload',
     )
     core.post({ type: 'wrong-key', is: false })
     expect(why()).toContain('--accept-lost-nodes')

@@ -106,7 +106,8 @@ export type Promotion =
         | 'received, and compare'
         | { readonly to: string; readonly source: string; readonly state?: DatabaseState }
     }
-  | { readonly refused: PromotionRefusal; readonly why: string }
+  /** `missing`: the node of the former primary, if this replica knows nothing of its last commits, and it does not answer. */
+  | { readonly refused: PromotionRefusal; readonly why: string; readonly missing?: string | undefined }
 
 const refuse = (refused: PromotionRefusal, why: string): Promotion => ({ refused, why })
 
@@ -300,7 +301,10 @@ function decideWithoutSource(situation: Situation, replica: Replica): Promotion 
       `commits on ${source} have not waited for ${node} since Tandem was stopped on ${node}, so they may be missing there; the group starts by itself when ${source} is back`,
     )
   if (sighting === undefined || sighting.source !== source)
-    return refuse('not-in-sync', `${node} has not seen the database of ${source} since its last boot or new copy`)
+    return {
+      ...refuse('not-in-sync', `${node} has not seen the database of ${source} since its last boot or new copy`),
+      missing: sourceNode(situation, replica),
+    }
   if (!sighting.receiving)
     return refuse(
       'broken',

@@ -14,14 +14,8 @@ import type { DatabaseState } from '../server/databaseState.ts'
 import { lacksOf, lacksText, toGrantAll } from '../server/privileges.ts'
 import type { Session } from '../sql/session.ts'
 import { dumpHistory, statementsFor } from '../sql/statements.ts'
-import {
-  enabledEvents,
-  tablesWithoutTransactions,
-  toConvert,
-  toInstallExtensions,
-  whyFloatsAreRounded,
-  whyHistoryIsLost,
-} from './dumpLimits.ts'
+import { tablesWithoutTransactions, toConvert } from '../sql/tables.ts'
+import { enabledEvents, toInstallExtensions, whyFloatsAreRounded, whyHistoryIsLost } from './dumpLimits.ts'
 import { type Side, settingOf } from './fileLimits.ts'
 import { isNearlyFull, noRoomLeft } from './newFiles.ts'
 import { preparedXa } from './preparedXa.ts'

@@ -2,7 +2,8 @@
 import { listed } from '../../../common/words.ts'
 import { megabytes } from '../../../system/progress.ts'
 import { flavourOf, isAtLeast } from '../sql/statements.ts'
-import { isOfUsers, type Select, table } from './dumpLimits.ts'
+import { isOfUsers, table } from '../sql/tables.ts'
+import type { Select } from './dumpLimits.ts'
 
 export interface Side {
   readonly node: string

@@ -11,8 +11,8 @@ import { keepBinaryLog, keepLog, keepRelayLog, runScript } from '../server/logFi
 import { formatGtids, type Gtids, includesAll, parseGtids, subtract, union } from '../sql/gtids.ts'
 import type { Session } from '../sql/session.ts'
 import type { Statement } from '../sql/statements.ts'
+import { isOfUsers } from '../sql/tables.ts'
 import { saveErrant } from '../upkeep/errant.ts'
-import { isOfUsers } from './dumpLimits.ts'
 
 export interface Consent {
   /** Continue even if transactions that exist only on this node are lost. */

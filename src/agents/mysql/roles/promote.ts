@@ -115,7 +115,7 @@ async function perform(pair: Pair, session: Session, own: DatabaseState, decisio
     if (isOtherBetter && pair.memory.accepted() === undefined && !isChosen(pair))
       return failed(`the database of ${pair.node} is not promoted: ${decision.why}`)
     if (!areOthersLost(pair) || !lacksOnlyNewest(pair, own, decision.refused))
-      return promoteIfAccepted(pair, session, own, decision.why)
+      return promoteIfAccepted(pair, session, own, decision.why, false, decision.missing as NodeId | undefined)
     const failure = own.replica && (await applyRelayLog(pair, session, 'received'))
     if (failure !== undefined) return promoteIfAccepted(pair, session, own, failure, true)
     pair.host.note(`${pair.resource}: promoted although ${decision.why}; an operator has declared the other nodes lost`)
@@ -198,13 +198,17 @@ async function hasReplica(pair: Pair): Promise<boolean> {
   return [...others].some(([node, other]) => other && follows(other) && successors?.includes(node) !== false)
 }
 
-/** Promotes in spite of the refusal if an operator has accepted a loss of data. */
+/**
+ * Promotes in spite of the refusal if an operator has accepted a loss of data.
+ * @param lastOn the node of the former primary, if the refusal ends when that server answers.
+ */
 async function promoteIfAccepted(
   pair: Pair,
   session: Session,
   own: DatabaseState,
   refusal: string,
   hasTriedToApply = false,
+  lastOn?: NodeId,
 ): Promise<Outcome> {
   const { memory, resource, host, node } = pair
   const accepted = memory.accepted()
@@ -213,8 +217,14 @@ async function promoteIfAccepted(
     return failed(`the database of ${node} is not promoted: ${refusal}`)
   if (accepted === undefined && !isChosen(pair)) {
     const command = `tandem mysql promote ${shellWord(resource)} --accept-data-loss --reason WHY`
-    const { fix, commands } = advise(toType('To promote it although data may be lost', command, node))
-    return { ok: false, why: `the database of ${node} is not promoted: ${refusal}. ${fix}`, commands }
+    const { fix, commands } = lastOn
+      ? advise(
+          `Start the database server of ${lastOn}, which was the primary`,
+          toType('to do without it, although data may be lost', command, node),
+        )
+      : advise(toType('To promote it although data may be lost', command, node))
+    const why = `the database of ${node} is not promoted: ${refusal}. ${fix}`
+    return { ok: false, why, commands, ...(lastOn && { lastOn }) }
   }
   host.note(
     `${resource}: promoted although ${refusal}; an operator accepted this${accepted ? `: ${accepted.reason}` : ''}`,

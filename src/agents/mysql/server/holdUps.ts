@@ -7,7 +7,7 @@ import { shellWord } from '../../../common/shellWord.ts'
 import type { DataProblem } from '../../base/agent.ts'
 import { roomProblem } from '../../base/room.ts'
 import type { MysqlSettings } from '../config/settings.ts'
-import type { Session } from '../sql/session.ts'
+import type { Row, Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
 import { toRun } from './adviceCommands.ts'
 import type { DatabaseState, Replica } from './databaseState.ts'
@@ -54,6 +54,9 @@ export interface Watch {
   silentSinceMs?: number | undefined
   /** `dropOldPositions` does nothing before this time. */
   cleansFromMs?: number
+  /** What `frailTables` has found, and when it looks again. */
+  tables?: readonly Row[]
+  tablesFromMs?: number
   /** When each wait was first seen, by node. */
   readonly since: Map<string, ReadonlyMap<string, number>>
   /** The replicas that are behind only because they are, or were, held up. */

@@ -45,6 +45,7 @@ import { DatabaseError, ifDatabaseFails, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor } from '../sql/statements.ts'
 import { accessProblems } from './access.ts'
 import { saveErrant } from './errant.ts'
+import { frailTables } from './frailTables.ts'
 import { ownToSkip } from './goneBack.ts'
 import { type Look, newLook } from './look.ts'
 import { rejoinIfUnconfirmed, undoneWarning } from './rejoin.ts'
@@ -269,11 +270,17 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
         why === undefined ? [] : `${pair.node}: ${why}`,
       )
       const replicas = [...others.others].flatMap(([node, state]) => (state?.replica ? node : []))
-      const noReturn = now === 'held' && !own.readOnly ? await whyNoReturn(pair, replicas, watch) : []
+      const isPrimary = now === 'held' && !own.readOnly
+      const noReturn = isPrimary ? await whyNoReturn(pair, replicas, watch) : []
       const ofReturn = noReturn.map((why): DataProblem => ({ level: 'warning', text: `after a move, ${why}` }))
       const delaysMove = told.delaysMove ?? (noReturn.length < replicas.length ? undefined : noReturn[0])
-      const ofCopies = now === 'held' && !own.readOnly ? await missingCopies(pair, situation) : []
-      const warnings = [...ofReturn, ...undoneWarning(pair), ...ofWriters]
+      const ofCopies = isPrimary ? await missingCopies(pair, situation) : []
+      const warnings = [
+        ...ofReturn,
+        ...undoneWarning(pair),
+        ...ofWriters,
+        ...(isPrimary ? frailTables(pair, watch) : []),
+      ]
       const problems = [
         ...failures,
         ...told.problems,

@@ -1,6 +1,7 @@
 /** The status view, in the order of reading: the band, the answers, problems, the board, the past, and commands. */
 
 import { useEffect, useState } from 'preact/hooks'
+import { beforeQuote } from '../../../common/words.ts'
 import { causesOf } from '../../../views/verdict.ts'
 import './status.css'
 import type { Overview } from '../../../protocol/overview.ts'
@@ -50,7 +51,7 @@ function Parts({ overview, isMoving }: { readonly overview: Overview; readonly i
     <div class={isLarge(overview) ? 'parts large' : 'parts'}>
       <Board overview={overview} />
       <Past overview={overview} isMoving={isMoving} />
-      <section class="next-steps">
+      <section class="next-steps" hidden={nextSteps(overview).length === 0}>
         <h2>Commands</h2>
         <Commands steps={nextSteps(overview)} />
       </section>
@@ -81,10 +82,11 @@ function TopBand({ band, overview }: { readonly band: Band; readonly overview: O
 
 /** The last words of a program that has failed stand apart, because they are often the cause. */
 function Reason({ text }: { readonly text: string }) {
-  const [sentence = '', said] = text.trim().split(/(?<=, it said:) (.*)/s)
+  const [sentence = '', ...said] = text.trim().split(beforeQuote)
   return (
     <p>
-      {bound(capital(sentence)).replace(/(?<![.?:])$/, '.')} {said && <code>{said}</code>}
+      {bound(capital(said.length > 0 ? sentence + beforeQuote : sentence.replace(/(?<![.?:])$/, '.')))}
+      {said.length > 0 && <code>{said.join(beforeQuote)}</code>}
     </p>
   )
 }

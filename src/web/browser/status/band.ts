@@ -1,11 +1,13 @@
 /** The band at the top of the status view: the verdict, its causes, and what helps. */
+
+import { someOf } from '../../../common/words.ts'
 import { rowOf } from '../../../protocol/findings.ts'
 import type { Overview } from '../../../protocol/overview.ts'
 import type { Cause, GroupStatus, Status } from '../../../protocol/status.ts'
-import { momentOf, someOf } from '../../../views/answers.ts'
+import { momentOf } from '../../../views/answers.ts'
 import { isDown, isFailed } from '../../../views/groupStates.ts'
 import { clockOf, shortDay } from '../../../views/localTime.ts'
-import { causesOf, leadText } from '../../../views/verdict.ts'
+import { causesOf, leadText, witnessRemark } from '../../../views/verdict.ts'
 import type { PageConnection } from '../shared/connection.ts'
 import type { Sign } from '../shared/Icon.tsx'
 import { type Shown, stepsOf } from './advice.ts'
@@ -30,7 +32,7 @@ export function bandOf({ overview, lost }: PageConnection): Band | undefined {
   if (overview === undefined) return undefined
   const { status } = overview
   const { state, severity, headline, node } = status
-  if (state === 'ok') return { sign: 'ok', title: 'All well', headline, reasons: [], fixes: [] }
+  if (state === 'ok') return { sign: 'ok', title: 'All well', headline, reasons: witnessRemark(status), fixes: [] }
   const onItsWay = moving(overview)
   if (onItsWay) return { sign: 'moving', headline, fixes: [], ...onItsWay }
   const causes = causesOf(status)

@@ -19,7 +19,7 @@ export function nodeCell({ state, death, silentS, standby, leaving, here, witnes
   const since = silentS === undefined ? '' : ` for ${span(Math.floor(silentS))}`
   if (death === 'left') return risk('shut down')
   if (death === 'fenced') return risk('switched off')
-  if (state === 'dead' || state === 'late') return risk(`${state}, silent${since}`)
+  if (state === 'dead' || state === 'late') return risk(`${state}${witness ? ' witness' : ''}, silent${since}`)
   if (state !== 'up') return risk(state === 'unseen' ? 'not heard yet' : 'sick')
   if (standby || leaving) return risk(leaving ? 'shutting down' : 'in standby')
   if (sickFor) return risk(`sick${here ? ', this node' : ''}`)

@@ -105,7 +105,7 @@ function Forecast({ model, plan, lesson, isLesson, onStartOver }: ForecastProps)
       <Stage model={model} lesson={lesson?.id} plan={plan} onStartOver={onStartOver}>
         <Outcome plan={plan} />
       </Stage>
-      {lesson && <LessonText lesson={lesson} />}
+      {lesson && (isLesson || plan.steps.length > 0) && <LessonText lesson={lesson} />}
       <Failures model={model} lesson={lesson?.id} steps={plan.steps} />
     </>
   )
