@@ -4,7 +4,8 @@
  */
 import { listed } from '../common/words.ts'
 import { rankOf, rowOf } from '../protocol/findings.ts'
-import type { Cause, Finding, Status } from '../protocol/status.ts'
+import type { Cause, Finding, GroupStatus, Status } from '../protocol/status.ts'
+import { stateOfGroup } from './groupStates.ts'
 
 /** Findings with the same key are about the same trouble. */
 export const keyOf = ({ code, group, about, subject }: Finding | Cause): string =>
@@ -71,7 +72,7 @@ function fromOutside(cause: Cause, where: readonly string[]): Cause {
 }
 
 /** The cause that the headline names. An outage comes before what explains it. */
-export function leadOf(causes: readonly Cause[]): Cause | undefined {
+function leadOf(causes: readonly Cause[]): Cause | undefined {
   const critical = causes.filter(({ severity }) => severity === 'critical')
   const worst = critical.length > 0 ? critical : causes
   return worst.find(({ code }) => code === 'DOWN') ?? worst[0]
@@ -99,6 +100,14 @@ export function verdictOf(causes: readonly Cause[]): Verdict {
     headline: `${word}: ${lead.summary ?? lead.text}`,
     causes,
   }
+}
+
+/** For the plugin and the exit code about one group. An exposure that leaves it able to move does not count. */
+export function severityOf({ causes = [] }: Status, group: GroupStatus): Verdict['severity'] {
+  const state = stateOfGroup(group)
+  const worst = leadOf(causes.filter(one => one.group === group.name))?.severity
+  if (worst === 'critical') return worst
+  return state === 'ok' ? state : (worst ?? (state === 'down' ? 'critical' : 'warning'))
 }
 
 /** The causes that say more than a headline, without those of other groups. The same words stand once. */

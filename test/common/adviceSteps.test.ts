@@ -1,3 +1,5 @@
+/** Advice is data: its sentence is made from its steps, and no status has a command only in a sentence. */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -1,3 +1,5 @@
+/** Properties of the readers, from the bytes of the files to the settings, and back in an edit. */
+
 import { fc, test } from '@fast-check/vitest'
 import { expect } from 'vitest'
 import { checkSettings, readSettings } from '../../src/config/readSettings.ts'

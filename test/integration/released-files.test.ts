@@ -1,3 +1,5 @@
+/** Real daemons with files that an earlier release has run. */
+
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'

@@ -1,3 +1,5 @@
+/** `tandem setup --prove` beside a hostile account of the service, on containers with a stand-in for DRBD. TANDEM_DEB names another package. */
+
 import { basename } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { type GuestName, guests } from '../lab/lab.ts'

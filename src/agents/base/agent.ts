@@ -1,3 +1,8 @@
+/**
+ * The interface of agents. An agent starts, stops and monitors one type of resource. Its `bind` checks the
+ * arguments of one resource and returns the operations for it. Each operation is safe to repeat.
+ */
+
 import type { Installer } from '../../common/packages.ts'
 import type { Group, GroupName, NodeId, Outcome, Resource, ResourceFacts } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'

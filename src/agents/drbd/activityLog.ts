@@ -1,3 +1,9 @@
+/**
+ * With meta data for one peer, DRBD 9.3.3 does not save the activity log of a secondary. The extents that are active at a promotion
+ * thus stay off the disk. If the node then writes to them alone and crashes, the resync leaves those writes out, and both copies are
+ * UpToDate. A new size empties the log in memory, so that each extent is saved before its next write.
+ */
+
 import { advise } from '../../common/advice.ts'
 import type { Finding } from '../../protocol/status.ts'
 import type { Host } from '../base/host.ts'

@@ -1,3 +1,8 @@
+/**
+ * Problems about which copy is right: a refused connection, or differences that a verify has found. Often only one node sees them,
+ * so it tells the others, and all show the same.
+ */
+
 import type { Finding } from '../../protocol/status.ts'
 import type { Host } from '../base/host.ts'
 import { hasMismatch, mismatchOf } from './behind.ts'

@@ -6,10 +6,10 @@
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { groupCalled } from '../../config/groupNames.ts'
-import type { GroupStatus, Status } from '../../protocol/status.ts'
+import type { Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isDown, isHeard, isWell, runsSick, stateOfGroup } from '../../views/groupStates.ts'
-import { leadOf, leadText, witnessRemark } from '../../views/verdict.ts'
+import { leadText, severityOf, witnessRemark } from '../../views/verdict.ts'
 import { pluginCodes } from '../frame/pluginCodes.ts'
 import { renderStatus } from './renderStatus.ts'
 import { readStatus } from './statusCommand.ts'
@@ -53,16 +53,10 @@ export function pluginOutput(status: Status, word?: string): [State, string] {
   const only = word === undefined ? undefined : groupCalled(word, status.groups)
   if (typeof only === 'string') return ['UNKNOWN', firstLine('UNKNOWN', only)]
   const shown = only === undefined ? status : { ...status, groups: [only] }
-  const state = stateFor(status, only)
+  const state = stateOf[only ? severityOf(status, only) : (status.severity ?? status.state)]
   const sentence = withFailingChecks(only === undefined ? clusterSentence(status) : groupSentences(shown), shown)
   const page = renderStatus(status, { width: 100, height: 24, color: false, group: only?.name })
   return [state, within(longestOutput, firstLine(state, sentence, performanceData(shown)), page)]
-}
-
-/** A daemon of 0.5.0 tells no severity. */
-function stateFor({ severity, state, causes = [] }: Status, only: GroupStatus | undefined): State {
-  if (only === undefined) return stateOf[severity ?? state]
-  return stateOf[leadOf(causes.filter(({ group }) => group === only.name))?.severity ?? stateOfGroup(only)]
 }
 
 function clusterSentence(status: Status): string {

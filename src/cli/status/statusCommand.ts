@@ -4,7 +4,7 @@ import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { briefName, groupCalled } from '../../config/groupNames.ts'
 import { type GroupStatus, isStatus, type Status } from '../../protocol/status.ts'
 import { failOn, layoutOf, type Terminal } from '../../system/terminal.ts'
-import { stateOfGroup } from '../../views/groupStates.ts'
+import { severityOf } from '../../views/verdict.ts'
 import { ask } from '../frame/client.ts'
 import { renderLinks } from './renderLinks.ts'
 import { renderBrief, renderStatus } from './renderStatus.ts'
@@ -53,7 +53,7 @@ export async function statusCommand(options: StatusOptions, terminal: Terminal):
   terminal.out(
     shown.json ? `${asJson(status, shown.group, 2)}\n` : asText(status, shown, terminal, pageHeight(terminal)),
   )
-  const well = (group === undefined ? status.state : stateOfGroup(group)) === 'ok'
+  const well = (group === undefined ? status.state : severityOf(status, group)) === 'ok'
   return well ? exit.done : exit.degraded
 }
 

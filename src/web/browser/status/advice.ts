@@ -1,3 +1,5 @@
+/** Commands to copy: those in the advice of tandemd, and those that make sense in the present state. */
+
 import { shellWord } from '../../../common/shellWord.ts'
 import { briefName } from '../../../config/groupNames.ts'
 import type { Overview } from '../../../protocol/overview.ts'
