@@ -195,9 +195,8 @@ test('the read-only socket has no secret, and does not tell whether a guess is r
   expectNoSecret()
 })
 
-test('no mistake in a line shows a secret', { timeout: 120_000 }, async () => {
-  const good = files()
-  const mistakes: Files[] = [
+function mistakesIn(good: Files): Files[] {
+  return [
     {
       haCf: `${good.haCf}respwan root /bin/true zqmisspelt\nrespawn = root /bin/true zqsign\nrespawn /bin/true Zq1user
 respawn root true zqrelative "zq quoted" \\\n  --token zqbroken\nalert /bin/true zqkind\nalert progam /bin/true zqkind#zq
@@ -215,13 +214,24 @@ pasword = zqkey\npassword: zqcolon\ncheck = comand /bin/true zqguess\n`,
     },
     { authkeys: `auth 2\n1 sha265 ${key}\n1 md5 zqshort zq\n` },
   ]
-  for (const mistake of mistakes) {
-    configure(alpha, { ...good, ...mistake })
+}
+
+test.for(['ha.cf', 'haresources', 'agents.ini', 'authkeys'].map((name, at) => [name, at] as const))(
+  'no mistake in a line of %s shows a secret',
+  { timeout: 120_000 },
+  async ([, at]) => {
+    configure(alpha, { ...files(), ...mistakesIn(files())[at] })
     for (const format of ['text', 'json', 'gcc'])
       expect(await say(alpha, 'check', '--config-dir', alpha.configDir, '--format', format)).toContain('exit code 1')
     expect(await say(alpha, 'reload')).toContain('exit code 1')
     await say(alpha, 'export', 'pcs', '--config-dir', alpha.configDir)
-  }
+    expectNoSecret()
+  },
+)
+
+test('no mistake shows a secret after a restart with the older files', { timeout: 120_000 }, async () => {
+  const good = files()
+  const mistakes = mistakesIn(good)
   configure(alpha, { ...good, ...mistakes[0], ...mistakes[1] })
   await restartManager(testbed, alpha)
   await untilStatus(alpha, 'the older files', ({ problems }) => problems.some(({ code }) => code === 'FILES'))
