@@ -128,7 +128,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     hasFailedStop = !told.ok
     if (!mayAsk(agent)) return told.ok && isUnfinished ? left.end() : told
     const ask = (): Promise<Seen> => agent.monitor(host, 'probe')
-    const isDead = !told.ok && hadEnded && (await isDeadDaemon(agent, told.why, ask))
+    const isDead = !told.ok && told.hasExited && hadEnded && (await isDeadDaemon(agent, told.why, ask))
     if (!told.ok && !isDead) return told
     const outcome = told.ok ? await ofStop.check(told, ask) : done
     if (!outcome.ok || !hadFailed) return outcome
@@ -138,7 +138,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
 
   /** Many scripts cannot stop a daemon that is dead already. Heartbeat believed their status then. */
   async function isDeadDaemon(agent: Bound, why: string, ask: () => Promise<Seen>): Promise<boolean> {
-    if (!isScript(agent) || !/: exit code \d/.test(why) || mayHoldStorage(agent.from!)) return false
+    if (!isScript(agent) || mayHoldStorage(agent.from!)) return false
     const { status, blind } = await ask()
     if (status !== 'stopped' || blind) return false
     host.note(

@@ -10,6 +10,9 @@ export class Failure extends Error {
   }
 }
 
+/** Its message says how to go on, so a caller adds no advice of its own. */
+export class AdvisedFailure extends Failure {}
+
 /** A `Failure` with the text of the template. */
 export const failure = (parts: TemplateStringsArray, ...values: readonly unknown[]): Failure =>
   new Failure(String.raw({ raw: parts }, ...values))
@@ -30,7 +33,7 @@ export const onFailure =
 /** For `catch`: throws the failure again, with more words. */
 export const reworded = (say: (why: string) => string, code?: ExitCode): ((error: unknown) => never) =>
   onFailure(failed => {
-    throw new Failure(say(failed.message), code ?? failed.code)
+    throw new (failed instanceof AdvisedFailure ? AdvisedFailure : Failure)(say(failed.message), code ?? failed.code)
   })
 
 /** For `catch`: where the caller can do without the result. */

@@ -554,6 +554,8 @@ export type Outcome =
       readonly isWithdrawn?: true
       /** A start was ended at its time limit. It may have been repairing the data. */
       readonly isKilled?: true
+      /** A script has ended by itself, with an exit code that means a failure. */
+      readonly hasExited?: true
       /** The agent refuses the start, and knows that this node had the data last. */
       readonly lastOn?: NodeId
     }

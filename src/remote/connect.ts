@@ -23,6 +23,8 @@ export interface ConnectOptions extends RemoteFlags {
 /** Fingerprints that the administrator has accepted, by host. A command that connects twice asks only once. */
 const accepted = new Map<string, string>()
 
+export class UnknownName extends Failure {}
+
 const hostName = /^[a-z\d][\w.:-]*$/i
 
 /** A `Failure` says what is wrong and what to type. Connect to one node after the other, because each may ask questions. */
@@ -59,7 +61,7 @@ export async function connect(node: string, options: ConnectOptions): Promise<Re
     login = await (byLibrary ? logIn : logInByProgram)(attempt)
   }
   if (login.is === 'denied') throw new Failure(denied(node, user, terminal))
-  if (login.is !== 'in') throw new Failure(login.why)
+  if (login.is !== 'in') throw new (login.is === 'unknown-name' ? UnknownName : Failure)(login.why)
   const remote = await attempt(asRoot({ node, user, ...login }, terminal))
   if (!(remote instanceof Failure)) return remote
   login.link.close()
@@ -93,7 +95,7 @@ async function withoutQuestions(attempts: readonly Attempt[]): Promise<Outcome> 
   const outcome = (login: Login, { settings }: Attempt): Outcome => ({ login, user: settings.user, suitsQuestions })
   for (const attempt of attempts) {
     let login = (await suitsLibrary(attempt)) ? await logIn(attempt) : undefined
-    if (login === undefined || login.is === 'failed') {
+    if (login === undefined || login.is === 'failed' || login.is === 'unknown-name') {
       suitsQuestions = false
       login = await logInByProgram(attempt)
     }

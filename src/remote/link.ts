@@ -53,6 +53,7 @@ export type Login =
   | { readonly is: 'denied'; readonly isCertain: boolean }
   /** `refused`: the host key is not accepted, so nothing else may be tried. `silent`: the node does not answer. */
   | { readonly is: 'refused' | 'silent' | 'failed'; readonly why: string }
+  | { readonly is: 'unknown-name'; readonly why: string }
 
 export const passwordTries = 3
 
@@ -70,9 +71,8 @@ export function unreachable({ node, settings: { host, port, proxy } }: Attempt, 
     }
   if (/ENOTFOUND|EAI_AGAIN|Could not resolve/.test(error)) {
     const meant = closestWord(host, readText('/etc/hosts').replace(/#.*/g, '').match(/\S+/g) ?? [])
-    return failed(
-      `this host does not know the name ${host}; ${meant ? `did you mean ${meant}?` : 'correct it, or add it to /etc/hosts'}`,
-    )
+    const fix = meant ? `did you mean ${meant}?` : 'correct it, or add it to /etc/hosts'
+    return { is: 'unknown-name', why: `this host does not know the name ${host}; ${fix}` }
   }
   if (/ECONNREFUSED|Connection refused/.test(error))
     return failed(

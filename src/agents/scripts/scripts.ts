@@ -18,7 +18,7 @@ import {
   timeoutsFor,
 } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { done, failed, type Hindrance, refusalLine, type Seen, startsAtBoot, thenCheck } from '../base/results.ts'
+import { done, type Hindrance, refusalLine, type Seen, startsAtBoot, thenCheck } from '../base/results.ts'
 
 export type ScriptAction = 'start' | 'stop' | 'monitor' | 'validate-all'
 
@@ -118,7 +118,7 @@ export const limitOf = ({ startMs, stopMs, monitorMs }: Timeouts, action: Script
   ({ start: startMs, stop: stopMs, monitor: monitorMs, 'validate-all': monitorMs })[action]
 
 export function outcomeOf(ran: Ran, why: (ran: Ran) => string = explain): Outcome {
-  return ran.ok ? done : failed(why(ran))
+  return ran.ok ? done : { ok: false, why: why(ran), ...(ran.end.by === 'exit' && { hasExited: true }) }
 }
 
 /** The environment that Heartbeat 3.0.6 gave to its scripts, without the variables that described its network messages. */

@@ -212,15 +212,17 @@ function renderFences(status: Status, width: number): string {
     return [name, asked, [...says].join(', ') || '-', off, lines]
   })
   const lines = table([['node', 'tested', 'says', 'proven', 'power switch'], ...rows], { width })
-  const below = nodes.flatMap(({ name, here, fence }) => [
-    ...(fence?.problems ?? []).flatMap(({ text, fix }) => [text, ...(fix ? [`fix: ${fix}`] : [])]),
+  const indented = (text: string, from = 1): readonly string[] =>
+    wrap(text, width - 4).map((part, at) => (at < from ? part : `    ${part}`))
+  const texts = nodes.flatMap(({ name, here, fence }) => [
+    ...(fence?.problems ?? []).flatMap(({ text, fix }) => [
+      ...indented(text),
+      ...(fix ? indented(`fix: ${fix}`, 0) : []),
+    ]),
     ...(here || fence?.proven
       ? []
-      : [`fencing of ${name} was never proven; to do that, type: tandem fence prove ${name}`]),
-    ...(here ? [`the other nodes test the power switch of ${name}; type there: tandem fence status`] : []),
+      : indented(`fencing of ${name} was never proven; to do that, type: tandem fence prove ${name}`)),
+    ...(here ? indented(`the other nodes test the power switch of ${name}; type there: tandem fence status`) : []),
   ])
-  const texts = below.flatMap(text =>
-    wrap(text, width - 4).map((part, at) => (at === 0 && !text.startsWith('fix: ') ? part : `    ${part}`)),
-  )
   return `${[...lines, '', ...texts].join('\n')}\n`
 }

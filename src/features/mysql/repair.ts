@@ -15,7 +15,7 @@ import { attempt, Failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
 import { unlessThrows } from '../../common/unlessThrows.ts'
-import { connect } from '../../remote/connect.ts'
+import { connect, UnknownName } from '../../remote/connect.ts'
 import type { RemoteFlags } from '../../remote/options.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
 import { megabytes, progressBar } from '../../system/progress.ts'
@@ -123,9 +123,8 @@ export async function reseedCommand(
     bar.end()
     // A pair that was made by hand may know its nodes only by their addresses.
     const viaName = await attempt(connect(node, { ...flags, terminal }))
-    const isUnknown = viaName instanceof Failure && viaName.message.includes('does not know the name')
     const { host } = pair.settings.addresses.get(node)!
-    const found = isUnknown ? await attempt(connect(node, { ...flags, terminal, host })) : viaName
+    const found = viaName instanceof UnknownName ? await attempt(connect(node, { ...flags, terminal, host })) : viaName
     if (found instanceof Failure) return { why: `there is no login to ${node}: ${found.message}` }
     remote = found
     return backupHostOf(found)!

@@ -49,7 +49,7 @@ export function readCredentials(
     options.get(optionName(key)) ?? secrets.get(key) ?? own.get(key)?.toString()
   const tls = readTlsFiles(options)
   if (tls !== undefined && isProblem(tls)) {
-    const cause = file?.doubts.find(({ text }) => text.includes('ssl-'))
+    const cause = file?.doubts.find(({ option }) => option?.startsWith('ssl-'))
     return { problem: `${section}, credentials: ${path}: ${cause ? `${cause.text}; ${cause.fix}` : tls.problem}` }
   }
   return {

@@ -17,7 +17,7 @@ export interface OptionFile {
   readonly doubts: readonly Doubt[]
 }
 
-type Doubt = ProblemText & { readonly line: number }
+type Doubt = ProblemText & { readonly line: number; readonly option?: string }
 
 /** `replication_password` belongs in [tandem], because the `mysql` client refuses unknown keys in [client]. */
 const sections = ['client', 'client-mariadb', 'tandem']
@@ -42,9 +42,9 @@ export function readOptionFile(bytes: Buffer, given: readonly string[]): OptionF
   let isPlainHeader = true
   for (const [index, raw] of lines.entries()) {
     const [text, line] = [trim(raw), index + 1]
-    const doubt = (find: () => ProblemText | undefined): void => {
+    const doubt = (find: () => ProblemText | undefined, option?: string): void => {
       const found = doubts.length < mostDoubts ? find() : undefined
-      if (found) doubts.push({ ...found, line })
+      if (found) doubts.push({ ...found, line, ...(option && { option }) })
     }
     const isLong = raw.length > mostLineCharacters
     if (isLong) doubt(() => tooLong)
@@ -72,10 +72,10 @@ export function readOptionFile(bytes: Buffer, given: readonly string[]): OptionF
     else if (section === 'read') {
       const value = trim(content.slice(equals + 1))
       options.set(name, textOf(unquoted(value)))
-      if (used.includes(name)) doubt(() => valueDoubt(name, value, text.slice(equals + 1), raw))
+      if (used.includes(name)) doubt(() => valueDoubt(name, value, text.slice(equals + 1), raw), name)
     }
     const miss = isName ? missOf(name, section) : undefined
-    if (miss && !misses.has(miss.meant)) misses.set(miss.meant, { ...miss, line })
+    if (miss && !misses.has(miss.meant)) misses.set(miss.meant, { ...miss, line, option: miss.meant })
   }
   const missed = [...misses].flatMap(([name, miss]) => (options.has(name) || given.includes(name) ? [] : miss))
   return { options, doubts: [...doubts, ...missed].slice(0, mostDoubts) }

@@ -1,7 +1,7 @@
 /** Copies the files of MariaDB: mariadb-backup streams them from the host of the primary, into a folder in the datadir of this node. */
 
 import { posix } from 'node:path'
-import { failIf, failure } from '../../../common/failure.ts'
+import { AdvisedFailure, failIf, failure } from '../../../common/failure.ts'
 import { printable } from '../../../common/untrustedText.ts'
 import { shell } from '../../../system/shellScripts.ts'
 import { withDatabaseOf } from '../pair/pair.ts'
@@ -113,7 +113,9 @@ export async function planBackup(
     if (leftOut === undefined) return { bytes, position }
     const why = `mariadb-backup has left out the file ${printable(leftOut)} of ${from}, as it can after IMPORT TABLESPACE`
     if (isAgain || !(await makeCheckpoint(sides)))
-      throw failure`${why}; type this command again after the next restart of that server, or now: tandem mysql reseed --dump`
+      throw new AdvisedFailure(
+        `${why}; type this command again after the next restart of that server, or now: tandem mysql reseed --dump`,
+      )
     pair.host.note(`${why}; ${from} has made a checkpoint, and the copy begins again`)
     await removeFolder(here, server, folder)
     return fill(true)

@@ -1,8 +1,9 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
+
 import type { ChildProcess } from 'node:child_process'
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
-import { failIf, failure } from '../../../common/failure.ts'
+import { AdvisedFailure, failIf } from '../../../common/failure.ts'
 import { printable } from '../../../common/untrustedText.ts'
 import { pause } from '../../../system/clock.ts'
 import { findProgram, fixedEnvironment, startProcess } from '../../../system/program.ts'
@@ -75,7 +76,9 @@ export async function planDump(copying: Copying, options: DumpOptions): Promise<
     const [changed] =
       [...(await withoutTimeLimit(pair, copy, checksums))].find(([name, sum]) => before.get(name) !== sum) ?? []
     if (changed === undefined) return done
-    throw failure`the table ${changed} has no transactions and was written during the copy, so the copy may be wrong. Type this command again while nothing writes to it, or first type on ${from}: ${toConvert(changed)}`
+    throw new AdvisedFailure(
+      `the table ${changed} has no transactions and was written during the copy, so the copy may be wrong. Type this command again while nothing writes to it, or first type on ${from}: ${toConvert(changed)}`,
+    )
   }
 
   async function beside(old: OldCopy): Promise<number> {
@@ -339,7 +342,7 @@ function startDump({ dump, env }: Copy, kept: ReadonlySet<string>): Source {
 
 function whyFailed(...errors: readonly (string | undefined)[]): string | undefined {
   const said = errors.filter(Boolean).join('; ')
-  return said === '' ? undefined : `the copy failed (${said}); type this command again`
+  return said === '' ? undefined : `the copy failed (${said})`
 }
 
 /** Pipes a dump into the database server of this node. */

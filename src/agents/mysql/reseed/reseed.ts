@@ -1,7 +1,7 @@
 /** Replaces the data of this node's database by a copy of the primary: `tandem mysql reseed`. */
 
 import { exactSpan } from '../../../common/duration.ts'
-import { Failure, failIf, failure } from '../../../common/failure.ts'
+import { AdvisedFailure, Failure, failIf, failure } from '../../../common/failure.ts'
 import { pause } from '../../../system/clock.ts'
 import type { Progress } from '../../../system/progress.ts'
 import { noteNewCopy } from '../pair/ownCopy.ts'
@@ -155,9 +155,8 @@ function messageOf(error: unknown): string {
 }
 
 function begunBut(error: unknown): Rebuilt {
-  const why = messageOf(error)
-  const again = /type this command again/i.test(why) ? '' : '; when that is corrected, type this command again'
-  return { why: `${why}${again}`, isBegun: true }
+  const again = error instanceof AdvisedFailure ? '' : '; when that is corrected, type this command again'
+  return { why: `${messageOf(error)}${again}`, isBegun: true }
 }
 
 /** Brings the server back from a copy of files that was broken off. Returns a result if the command cannot go on. */
