@@ -44,7 +44,7 @@ const suite = (name: string, folder: string, more = {}) => ({
 })
 
 /** The folders of test/ whose tests have real daemons. */
-export const withDaemons = ['integration', 'lab', 'monitoring', 'changes', 'page', 'recipes', 'systemd']
+export const withDaemons = ['integration', 'lab', 'monitoring', 'changes', 'page', 'recipes', 'scenes', 'systemd']
 
 /** The tests outside those folders. The end of a file's name chooses its project. */
 const withoutDaemons = (ending: string, others: string[] = []) => ({
@@ -89,7 +89,7 @@ const projects = [
   // One file at a time, because each has two or three virtual machines.
   {
     name: 'recipes',
-    include: ['test/recipes/*.test.ts'],
+    include: ['test/{recipes,scenes}/*.test.ts'],
     globalSetup: 'test/recipes/package.ts',
     ...realTime,
     maxWorkers: 1,

@@ -12,6 +12,7 @@ control=$(roots_program nginx)
     read_file "$file" 2>/dev/null | sed 's/#.*//' | tr '\n\r;{}' '  \n\n\n' | tr -d "\"'" | sed -nE 's/^[[:space:]]+//
       s/^(\w*ssl_\w*(certificate|key|file|dhparam|crl)|auth_basic_user_file|load_module)[[:space:]]+(\/[^[:space:]$]+)[[:space:]]*$/named \3/p
       s/^(root|alias)[[:space:]]+(\/[^[:space:]$]*[^[:space:]$\/])\/*[[:space:]]*$/site \2/p
+      s/^server_name[[:space:]]+/name /p
       s/^(error|access)_log[[:space:]]+(\/[^[:space:]$]+)\/.*/folder \2/p'
   } | sed "$again"
 done

@@ -1,6 +1,7 @@
 # PATTERN UNIT...: prints what starts these units, and the jobs whose text or script matches the pattern.
 #   unit NAME
-#   job USER DOES PLACE     DOES is `writes` if the job has a statement that even a closed MariaDB logs as a transaction, otherwise `uses`
+#   job USER DOES PLACE     DOES is `asks` if the job asks whether its node has the service; `writes` if it has a statement that even a
+#                           closed MariaDB logs as a transaction; otherwise `uses`. PLACE is a timer, a file, or FILE:LINE
 . ./lib-trust.sh
 pattern=$1; shift
 if [ $# -gt 0 ]; then
@@ -25,24 +26,25 @@ with_scripts() {
     done
 }
 
-# USER PLACE. A job that looks for the service address runs on one node only.
+# USER PLACE
 judge() {
   text=$(with_scripts "$1")
   printf '%s\n' "$text" | grep -qaE -- "$pattern" || return 0
-  ! printf '%s\n' "$text" | grep -qaE 'ip (-o )?addr(ess)? show to ' || return 0
   does=uses
   ! printf '%s\n' "$text" | grep -qaiE '\b((optimize|analyze|repair) +table|flush +(privileges|tables|hosts|status))' || does=writes
+  ! printf '%s\n' "$text" | grep -qaE 'ip (-o )?addr(ess)? show to |tandem status .*--here' || does=asks
   say job "$1 $does $2"
 }
 
 for file in /etc/crontab /etc/cron.d/* /var/spool/cron/crontabs/* /var/spool/cron/*; do
+  case ${file##*/} in *.before-tandem-* | *.dpkg-*) continue ;; esac
   [ -f "$file" ] || continue
   grep -nE '^[[:space:]]*[0-9*@]' "$file" | while IFS=: read -r number line; do
     case $file in
       /var/*) user=${file##*/} ;;
       *) user=$(printf '%s\n' "$line" | awk '{ print $1 ~ /^@/ ? $2 : $6 }') ;;
     esac
-    printf '%s\n' "$line" | judge "${user:-root}" "line $number of $file"
+    printf '%s\n' "$line" | judge "${user:-root}" "$file:$number"
   done
 done
 for file in /etc/cron.hourly/* /etc/cron.daily/* /etc/cron.weekly/* /etc/cron.monthly/*; do

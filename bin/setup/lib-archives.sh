@@ -1,8 +1,9 @@
 . ./lib-trust.sh
-archives=$(mktemp -d)
+# A site may be larger than the memory, in which /tmp may lie.
+archives=$(mktemp -d -p /var/tmp)
 trap 'rm -rf "$archives"' EXIT
 
-# NAME PATH...: packs the Nth path, if it exists, into $archives/N.tar, without the files of that name.
+# LEFT-OUT PATH...: packs the Nth path, if it exists, into $archives/N.tar. LEFT-OUT has a line for each name or full path that stays out.
 pack_each() {
   left_out=$1 nth=0; shift
   for path; do
@@ -11,11 +12,13 @@ pack_each() {
     # An owner without a name gets one, so that no number of this host counts on another.
     find "$path" -nouser -printf '+%U unowned:65533\n' 2>/dev/null | sort -u >"$archives/users"
     find "$path" -nogroup -printf '+%G unowned:65533\n' 2>/dev/null | sort -u >"$archives/groups"
-    pack "$path" --exclude="$left_out" --owner-map="$archives/users" --group-map="$archives/groups" >"$archives/$nth.tar"
+    printf '%s\n' "$left_out" | folder=${path%/*} awk '!/^\// { print } index($0, ENVIRON["folder"] "/") == 1 {
+      print "." substr($0, length(ENVIRON["folder"]) + 1) }' >"$archives/left-out"
+    pack "$path" --no-wildcards --exclude-from="$archives/left-out" --owner-map="$archives/users" --group-map="$archives/groups" >"$archives/$nth.tar"
   done
 }
 
-# NAME PATH...: calls `look PATH ./NAME` in a folder that has a copy of the path, which no account can change meanwhile.
+# LEFT-OUT PATH...: calls `look PATH ./NAME` in a folder that has a copy of the path, which no account can change meanwhile.
 look_at_each() {
   pack_each "$@"; shift
   nth=0
@@ -24,6 +27,7 @@ look_at_each() {
     [ -e "$archives/$nth.tar" ] || continue
     mkdir "$archives/$nth"
     (cd "$archives/$nth" && tar -xpf "../$nth.tar" --warning=no-timestamp && look "$path" "./${path##*/}")
+    rm -rf "${archives:?}/$nth" "$archives/$nth.tar"
   done
 }
 

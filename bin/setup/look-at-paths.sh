@@ -48,13 +48,6 @@ printf '%s\n' "$found"
 
 paths=$(printf '%s\n' "$found" | grep -E "^(file|link)$tab" | cut -f2) || :
 [ -n "$paths" ] || exit 0
-if [ -d /var/lib/dpkg/info ]; then
-  # dpkg -S needs long for each path. An old package lists /bin for /usr/bin.
-  # shellcheck disable=SC2062
-  printf '%s\n' "$paths" | sed -E 'p; s,^/usr(/s?bin/|/lib),\1,' | grep -sHxF -f - -- /var/lib/dpkg/info/*.list |
-    sed -E "s,^.*/info/([^:/]+)(:[^:/]+)?\\.list:(.*),package$tab\\3$tab\\1,; s,$tab(/s?bin/|/lib),$tab/usr\\1," || :
-elif command -v rpm >/dev/null; then
-  printf '%s\n' "$paths" | while read -r path; do
-    if name=$(rpm -qf --qf '%{NAME}\n' "$path" 2>/dev/null); then printf 'package\t%s\t%s\n' "$path" "${name%%[[:space:]]*}"; fi
-  done
-fi
+printf '%s\n' "$paths" | (
+. ./packages-of.sh
+)

@@ -1,4 +1,4 @@
-# NAME PATH...: prints an archive for unpack-settings, without the files of that name.
+# LEFT-OUT PATH...: prints an archive for unpack-settings.
 . ./lib-archives.sh
 pack_each "$@"
-tar -C "$archives" -czf - . | base64
+tar -C "$archives" -cf - .

@@ -1,11 +1,12 @@
-# ENDING 'USER...', and PATH RIGHT of each path: takes the output of pack-settings as input. What is there stays, with the ending.
+# ENDING 'USER...' LEFT-OUT, and PATH RIGHT of each path: takes the output of pack-settings as input. What is there stays, with the ending.
+# A folder keeps what it has in the paths and names of LEFT-OUT.
 # The right is `all` for a path that root has named. Any other replaces only what one of the accounts could; with `add`, it may also be new
 # in a folder of root. Prints `kept PATH` for each path that is left as it is, although it differs, and `made NAME`
 # for each new account or group.
 . ./lib-archives.sh
 . ./lib-owners.sh
-ending=$1 users=$2; shift 2
-base64 -d | tar -C "$archives" -xzf - --warning=no-timestamp
+ending=$1 users=$2 left_out=$3; shift 3
+tar -C "$archives" -xf - --warning=no-timestamp
 
 # PATH ARCHIVE, after `reach`.
 is_equal() (
@@ -26,6 +27,14 @@ add_owners() {
   done
 }
 
+# FOLDER OWN, in the draft: copies a path of this host into the new folder. A link in that folder must not lead it out.
+keep_own() {
+  case $2 in "$1"/*) own=$2 ;; /* | '') return 0 ;; *) own=$1/$2 ;; esac
+  into=$PWD${leaf#.}${own#"$1"}; into=${into%/*}
+  is_there "$own" && [ "$(realpath -m -- "$into")" = "$into" ] || return 0
+  mkdir -p "$into"; pack "$own" | tar -C "$into" --acls -xpf - --warning=no-timestamp
+}
+
 # PATH RIGHT ARCHIVE
 place() (
   if [ "$2" != own ]; then reach "$1" make; elif ! reach "$1"; then say kept "$1"; exit; fi
@@ -34,8 +43,7 @@ place() (
   add_owners "$3" || exit
   open_draft
   tar --acls -xpf "$3" --warning=no-timestamp "$leaf"
-  # Debian keeps a password of each database server in this file.
-  if is_folder "$leaf" && [ -f "$1/debian.cnf" ]; then pack "$1/debian.cnf" | tar -C "$leaf" -xpf -; fi
+  ! is_folder "$leaf" || printf '%s\n' "$left_out" | while IFS= read -r own; do keep_own "$1" "$own"; done
   rename "$1" '' "$ending"
   publish "$leaf"
   relabel

@@ -2,7 +2,8 @@
 import { must } from '../debSystem.mjs'
 import { loginAnswers, mustShow, nodes, passwords, traces, typeOnAlpha } from './machines.mjs'
 
-const setup = (more = '', node = 'beta') => `tandem setup ${node} --yes --address 10.77.0.100 --service nginx ${more}`
+const setup = (more = '', node = 'beta') =>
+  `tandem setup ${node} --yes ${more.includes('--address') ? '' : '--address 10.77.0.100 '}--service nginx ${more}`
 const boards = '--fence alpha=10.77.0.201 --fence beta=10.77.0.202 --fence-user ha'
 const firewall = verb => `iptables-legacy ${verb} INPUT -p udp --dport 694 -j DROP`
 

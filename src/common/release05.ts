@@ -22,7 +22,7 @@ export const hasDetails = <Some extends Suspension>(one: Some): one is Some & { 
 export const alwaysSet = { longGrace: true, ranksByTable: true, readsPeerRequests: true } as const
 
 /** Its lines on beat.sock lack these flags. The names in those lines are in `beat/wireNames.ts`. */
-export const laterFlags: readonly string[] = ['unprotected', 'lacksData']
+export const laterFlags: readonly string[] = ['unprotected', 'lacksData', 'lacksParts']
 
 /**
  * The ending of a file in the run folder, for each OCF resource that runs. Without that file, 0.5.0 would give the agent another

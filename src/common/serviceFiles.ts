@@ -1,4 +1,4 @@
-/** The settings and packages that a service usually has. `tandem setup` makes them equal on the nodes, and the nodes compare them. */
+/** What is known of services and hosts without asking them. It adds to the survey of `tools/setup/application.ts`. */
 import { type Installer, packageOfService } from './packages.ts'
 
 interface Usual {
@@ -17,6 +17,10 @@ export const unitsOf = {
   nfs: /^nfs-server$/,
   apache: /^(apache2|httpd)$/,
   web: /^(apache2|httpd|nginx|haproxy)$/,
+  /** They write nothing to the folders that they serve. */
+  reading: /^(nginx|haproxy)$/,
+  mail: /^(postfix(@.*)?|dovecot|exim4?)$/,
+  samba: /^smbd?$/,
 } as const
 
 /** The units that an agent may drive, although its arguments name none. */
@@ -74,6 +78,60 @@ export const packageListing: Readonly<Record<Installer, readonly string[]>> = {
 
 export const versionsIn = (listing: string): Map<string, string> =>
   new Map([...listing.matchAll(/^installed (\S+) (\S+)$/gm)].map(([, name = '', version = '']) => [name, version]))
+
+/** The order of dpkg: an epoch counts most, numbers count as numbers, and `~` comes before the end. */
+export function isOlder(version: string, other: string): boolean {
+  const sortable = (text: string): string =>
+    `${/^\d+:/.test(text) ? '' : '0:'}${text}\x02`
+      .replace(/-(?=[^-]*$)/, '\x03')
+      .replaceAll('~', '\x01')
+      .replace(/[+.-]/g, '{$&')
+      .replace(/\d+/g, digits => `\x04${digits.padStart(20, '0')}`)
+  return sortable(version) < sortable(other)
+}
+
+const ofHost = new RegExp(
+  `^/(boot(/|$)|etc/(${[
+    // names and network
+    'host(name|s.*|\\.conf)|machine-(id|info)|resolv.*|nsswitch\\.conf|network.*|netplan|NetworkManager|dhcp/dhclient.*|dhcpcd\\.conf|sysconfig/network.*',
+    // firewall
+    'nftables.*|iptables|ufw|firewalld|default/ufw',
+    // disks and boot
+    'fstab|mtab|crypttab|lvm|mdadm.*|multipath.*|iscsi|drbd.*|grub.*|default/grub.*|initramfs-tools|dracut.*|kernel|modprobe\\.d|modules.*|udev|adjtime|localtime|timezone',
+    // logins and accounts
+    'ssh|pam\\..*|security|sudo.*|(passwd|group|g?shadow|sub[ug]id)-?|\\.pwd\\.lock|\\.updated|login\\.defs|shells',
+    // identities of agents
+    'cloud|salt|puppet.*|zabbix/zabbix_agent.*|check_mk|tailscale|krb5\\.keytab|sssd|corosync|ha\\.d',
+    // what the system makes by itself
+    'apt|dpkg|dnf|yum.*|alternatives|ld\\.so.*|rc.\\.d|init\\.d|selinux|systemd(?!/system/)(/.*)?|ca-certificates\\.conf|ssl/certs/ca-certificates\\.crt|pki/ca-trust|.*/ssl-cert-snakeoil\\.\\w+',
+  ].join('|')})(/|$))`,
+)
+
+/** Each host has its own, so it is never copied. */
+export const isOfHost = (path: string): boolean => ofHost.test(path)
+
+/** What editors, packages, interpreters and `tandem setup` leave beside a file. */
+export const isLeftOver = (path: string): boolean =>
+  /(~|\.(old|bak|orig|swp|rpm(new|save)|(dpkg|ucf)-\w+))$|(\.before-tandem-[\w.]+|\/__pycache__|\/\.[^/]+\.keep)(\/|$)/.test(
+    path,
+  )
+
+/** In the state folder. It is written when this node is found to be like the others. */
+export const alikeName = 'alike'
+
+/** Setup writes it for each server of a replicating pair. */
+export const ofEachServer = /\/(zz-)?tandem\.cnf$/
+
+/** The words of the key `compare`: paths, packages, and for `leftOut` accounts too. */
+export interface Compared {
+  readonly added: readonly string[]
+  readonly leftOut: readonly string[]
+}
+
+export const comparedIn = (words: readonly string[]): Compared => ({
+  added: words.filter(word => !/^[!?]|^off$/.test(word)),
+  leftOut: words.flatMap(word => (word.startsWith('!') ? word.slice(1) : [])),
+})
 
 /** Debian's unit `postgresql` starts each cluster that has `auto` in this file. */
 export const isStartConf = (path: string): boolean => path.endsWith('/start.conf')

@@ -235,11 +235,13 @@ export const claimFlags = [
   'unprotected',
   /** The service keeps its data on the own disk of another node; see `core/localData.ts`. */
   'lacksData',
+  /** This node lacks a package, a file or an account that the group has where it runs, or has other settings. */
+  'lacksParts',
 ] as const
 /** The flags that tell what a node knows about the copies of the data. */
 export type CopyFlag = 'outdated' | 'noSuccessor' | 'frozen' | 'noDiskQuorum'
 /** The claim flags that the daemon measures, and that speak against its node in `core/fitness.ts`. A forecast begins with them. */
-export const fitnessFlags = ['unready', 'outdated', 'lacksData'] as const
+export const fitnessFlags = ['unready', 'outdated', 'lacksData', 'lacksParts'] as const
 /**
  * The daemon tells the core each of these with an event of that name. noDiskQuorum: the replicated disk lacks a quorum of its own here;
  * only advice depends on it. lapsed: the group runs here without one of its addresses.

@@ -162,12 +162,15 @@ export const compareKey: AgentKey = {
   kind: 'text',
   default: undefined,
   summary:
-    'the nodes compare the packages of a service and its usual files in /etc, and the status warns of a difference. Write further files and folders with their full paths, and with ! before the path those that may differ; ? marks a path that an account has chosen, which root does not replace; off: nothing is compared',
+    'the nodes compare all that a service needs, and "tandem sync" brings it. Write further packages, and further files and folders with their full paths. With ! before it, a path, package or account may differ; ? marks a path that an account has chosen, which root does not replace; off: nothing is compared',
   read(text) {
-    const wrong = text === 'off' ? undefined : text.split(/\s+/).find(word => !/^[!?]?\/./.test(word))
+    const wrong =
+      text === 'off'
+        ? undefined
+        : text.split(/\s+/).find(word => word === 'off' || !/^([!?]?\/.|!?[a-z\d][\w.+-]*$)/i.test(word))
     if (wrong === undefined) return { value: text }
-    const fix = 'write paths such as /etc/ssl/shop.pem or !/etc/shop/local.conf, or only the word off'
-    return { bad: { text: `"${wrong}" is no full path`, why: 'blanks separate the paths', fix } }
+    const fix = 'write words such as /etc/ssl/shop.pem, !/etc/shop/local.conf or imagemagick, or only the word off'
+    return { bad: { text: `"${wrong}" is no full path and no package`, why: 'blanks separate the words', fix } }
   },
 }
 

@@ -55,6 +55,7 @@ export function claimHere(c: Cluster, group: Group): Claim {
     noCarrier: c.connectivity.noCarrier.has(name),
     newest: state.newest,
     lacksData: lacks,
+    lacksParts: state.lacksParts,
     // Release 0.5.0 knows only this flag.
     unready: lacks || state.unready || (run.live === 0 && isPartial(c, group, c.config.self)), // rule: new-copy-is-not-ready
     lacksReadinessCheck: state.lacksReadinessCheck,

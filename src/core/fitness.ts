@@ -240,6 +240,13 @@ const rows = {
     forbids: ['order', 'promise', ...anyMove], // rule: no-move-to-unready-node
     rank: 4,
   },
+  // Most of a service may work without that part, so each move away from trouble comes.
+  lacksParts: {
+    when: x => x.claim?.lacksParts,
+    says: 'lacks packages or settings of the group',
+    detail: () => ', which "tandem sync" brings',
+    forbids: ['order', 'failback'], // rule: no-optional-move-to-incomplete-node
+  },
   // Its own disk may have lost the quorum too. Then the freeze is better: it ends without an error.
   noSuccessor: {
     when: x => x.claim?.noSuccessor,

@@ -73,6 +73,8 @@ export interface NodeHooks {
 }
 
 export interface RunningNode extends OrderTarget {
+  /** Tells the core a fact. */
+  post(event: Event): void
   readonly fenceMs: Fencer['tookMs']
   readonly pingGaps: NetworkWatch['pingGaps']
   /** Answers DRBD's handler, which asks whether the replicated disk of that name may go on without the partner. */

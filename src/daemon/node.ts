@@ -143,6 +143,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     ...nodeOrders(parts, checks),
     clock: monotonicClock,
     state,
+    post,
     async status() {
       ;[unwritable] = await Promise.all([stateFile.test(), heartbeat.refresh(), resources.leases.refresh()])
       return nodeStatus(options, parts, checks, unwritable)

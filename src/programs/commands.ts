@@ -24,6 +24,7 @@ import { addExport } from '../tools/export/command.ts'
 import { addImport } from '../tools/import/command.ts'
 import { addMigrate } from '../tools/migrate/commands.ts'
 import { addSetup } from '../tools/setup/command.ts'
+import { addSync } from '../tools/sync/command.ts'
 
 const list: CommandList = {
   'Getting started': [addSetup, addMigrate, addImport],
@@ -31,7 +32,7 @@ const list: CommandList = {
   Groups: [addOrders],
   'Fencing (STONITH)': [addFence],
   'Planned work': [addSuspensions, addSimulate, addDrill],
-  Configuration: [addCheck, addTiming, addReload, addChanges, addClose, addAlerts, addAgents, addExport],
+  Configuration: [addCheck, addTiming, addReload, addChanges, addSync, addClose, addAlerts, addAgents, addExport],
   'Kept folders': [addKeep],
   'Replicated databases': [addMysql],
 }

@@ -46,6 +46,8 @@ export const DrillRecordSchema = v.object({
   node: v.string(),
   /** `interrupted`: an operator or a restart of tandemd ended it, so it proves nothing. */
   result: v.picklist(['passed', 'failed', 'interrupted']),
+  /** It has failed only because no probe could tell what clients get. */
+  isUnproven: v.optional(v.literal(true)),
   why: v.optional(text('Why it did not pass.')),
   /** Has the commands to type. Missing: the cluster is as before. */
   left: v.optional(text('What it could not undo.')),

@@ -14,11 +14,13 @@ export const slowestS = ({ groups }: DrillRecord): number | undefined =>
     ? Math.max(...groups.map(({ tookS }) => tookS!))
     : undefined
 
+export const resultOf = ({ result, isUnproven }: DrillRecord): string => (isUnproven ? 'not proven' : result)
+
 /** `passed` and `the fail-over took 10.6 s`, or the result and why the drill did not pass. */
 export function verdictOf(drill: DrillRecord): readonly [result: string, detail: string] {
   const { kind, result, why, left } = drill
   if (result === 'passed') return [result, `the ${kindWords[kind]} took ${tenths(slowestS(drill) ?? 0)}`]
-  return [result === 'failed' ? 'FAILED' : result, [why, left].filter(Boolean).join('; ')]
+  return [result === 'failed' && !drill.isUnproven ? 'FAILED' : resultOf(drill), [why, left].filter(Boolean).join('; ')]
 }
 
 /** A line of the log or the history about the node that a drill makes fail. It is no reason for alarm. */

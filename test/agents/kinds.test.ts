@@ -162,6 +162,7 @@ describe('LSB', () => {
     expect(await bound.stop(host)).toEqual({ ok: true })
     expect(await bound.start(host, noLease)).toEqual({
       ok: false,
+      hasExited: true,
       why: expect.stringContaining('(program is not running)'),
     })
     expect(requests[0]?.env).toMatchObject({ SYSTEMCTL_SKIP_REDIRECT: '1' })

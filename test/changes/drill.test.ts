@@ -1,4 +1,3 @@
-/** `tandem drill` with real daemons: the other node really takes over, the groups come back, and no group ever runs twice. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
@@ -170,6 +169,24 @@ describe('tandem drill', needs('root', 'nftables'), () => {
       expect(await type(alpha, 'drill', '--yes')).toMatchObject({ code: 0 })
       await expectAsBefore()
     })
+
+    test('without an answer to its probe beforehand, it proves nothing', async () => {
+      await start({ haCf: pair })
+      const said = await type(alpha, 'drill', 'move', '--yes', '--port', '8099')
+      expect(said).toMatchObject({ code: 1, out: expect.stringContaining('drill not proven') })
+      await expectAsBefore()
+    })
+
+    test('a start that outlasts the silence goes on', async () => {
+      await start({ haCf: pair, haresources: 'alpha name=web svc::web svc::shop 10.77.0.100/24/eth0\n' })
+      misbehave(beta, 'web.start-waits')
+      const drill = type(alpha, 'drill', '--yes', '--max', '6s')
+      await untilStatus(beta, 'the start', now => now.groups[0]!.state === 'starting', 30_000)
+      await untilStatus(beta, 'the end of the silence', now => now.nodes.every(({ state }) => state === 'up'), 60_000)
+      behave(beta, 'web.start-waits')
+      expect(await drill).toMatchObject({ code: 0 })
+      await expectAsBefore()
+    }, 120_000)
 
     test('Ctrl-C undoes it', async () => {
       await start({ haCf: pair })

@@ -185,7 +185,7 @@ describe('tandem node replace', { ...needs(...forStandIns), timeout: 900_000 }, 
     const { terminal, said } = newTerminal()
     const flags = {
       ...{ address: '10.0.0.100', service: ['shop'], ping: 'none', fence: [], interface: [], yes: true, color: false },
-      ...{ disk: ['/dev/shared'], mount: '/srv/shop', personDecides: true },
+      ...{ disk: ['/dev/shared'], mount: ['/srv/shop'], personDecides: true },
     }
     expect(await setup('beta', flags, terminal), said.err).toBe(0)
     await alpha.sh(`${writeGenerations(...generations)}; for file in ${files}; do cp $file $file.first; done`)

@@ -44,7 +44,7 @@ vi.mock('../../src/system/holdSignals.ts', () => ({
 
 const usual = {
   ...{ address: '10.0.0.100', service: ['shop'], ping: 'none', fence: [], interface: [], yes: true, color: false },
-  ...{ disk: ['/dev/shared'], mount: '/srv/shop', erase: [], personDecides: true },
+  ...{ disk: ['/dev/shared'], mount: ['/srv/shop'], erase: [], personDecides: true },
 }
 
 const ways = ['a failure', 'Ctrl-C', 'a lost connection', 'a power cut'] as const
@@ -546,7 +546,7 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     ],
     ['no protection', 'alpha', ':', { personDecides: false }, 'or --witness HOST, or --person-decides'],
     ['--fence none', 'alpha', ':', { personDecides: false, fence: ['none'] }, 'or --witness HOST, or --person-decides'],
-    ['a folder of the system', 'alpha', ':', { mount: '/var/lib/' }, 'each machine needs its own /var/lib'],
+    ['a folder of the system', 'alpha', ':', { mount: ['/var/lib/'] }, 'each machine needs its own /var/lib'],
   ])('refuses %s before any change', async ([, host, prepare, flags, why]) => {
     await open()
     await { alpha, beta }[host].sh(prepare)

@@ -40,7 +40,7 @@ const faults: Record<string, Befall> = {
 const rowOf = (fault: string): Unfitness => unfit[fault as keyof typeof unfit]
 
 /** What a user expects, apart from the table: a node with only these faults serves as well as any. */
-const harmless = ['lowDisk', 'noReadinessCheck']
+const harmless = ['lowDisk', 'noReadinessCheck', 'lacksParts']
 const serves = (has: readonly string[]) => has.every(fault => harmless.includes(fault))
 
 const subsets = ([first, ...rest]: readonly string[]): string[][] =>

@@ -2,7 +2,8 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
-import { differencesOf, inventoryReader } from '../../src/files/inventory.ts'
+import { differencesOf } from '../../src/files/differences.ts'
+import { inventoryReader } from '../../src/files/inventory.ts'
 import { settingsOf } from '../config/reading.ts'
 import { installed } from '../madeUpHost/host.ts'
 
@@ -38,12 +39,12 @@ async function after(change: () => unknown, options = {}) {
 
 test('a changed file is named, with the command that copies it', async () =>
   expect(await after(() => write('pg_hba.conf', 'local all all md5\n'))).toEqual([
-    '/main/pg_hba.conf differs between alpha and beta; if the file of alpha is the right one, type on alpha: tar -cPf - /main/pg_hba.conf | ssh beta tar -xPf -',
+    '/main/pg_hba.conf differs between alpha and beta; to make beta like alpha, type: tandem sync; if that is meant, write !/main/pg_hba.conf into the key compare of agents.ini',
   ]))
 
 test('so are a new file, a link and a package', async () => {
   expect(await after(() => write('new.conf', ''))).toEqual([
-    expect.stringMatching(/exists on beta but not on alpha.*type on beta.*ssh alpha/),
+    expect.stringMatching(/exists on beta but not on alpha.*give it to alpha too/),
   ])
   expect(await after(() => symlinkSync('/nowhere', join(dir, 'link')))).toEqual([
     expect.stringContaining('/link exists on beta'),
@@ -53,12 +54,12 @@ test('so are a new file, a link and a package', async () => {
   ])
 })
 
-test('a new folder is named once, and its copy reaches systemd', async () => {
+test('a new folder is named once', async () => {
   const make = () => {
     mkdirSync(join(dir, 'main/second/conf.d'), { recursive: true })
     write('second/start.conf', 'auto')
   }
-  expect(await after(make)).toEqual([expect.stringMatching(/^\/main\/second exists on beta.*daemon-reload'$/)])
+  expect(await after(make)).toEqual([expect.stringMatching(/^\/main\/second exists on beta/)])
 })
 
 test('the mode counts only if it decides who may read the file', async () => {

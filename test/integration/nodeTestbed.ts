@@ -206,6 +206,7 @@ cd "$HA_DIR/../svc" 2>/dev/null || cd /etc/svc-knobs || exit 1
 [ "$2" = status ] || echo "$2 $1" >>calls
 [ -e "$1.$2-hangs" ] && sleep 600
 [ -e "$1.$2-slow" ] && sleep 3
+while [ -e "$1.$2-waits" ]; do sleep 0.1; done
 [ -e "$1.$2-fails" ] && { echo "no luck with $1" >&2; exit 1; }
 case $2 in
 start) [ -e "$1.lies" ] || : >"$1.up" ;;

@@ -1429,6 +1429,12 @@ export const mutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'failback goes to a node that lacks a part of the group',
+    rule: 'no-optional-move-to-incomplete-node',
+    part: ", 'failback'",
+    becomes: '',
+  },
+  {
     name: 'failback goes to a node with another line for the group',
     rule: 'no-optional-move-to-other-line',
     becomes: 'when: () => false,',

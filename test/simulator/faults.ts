@@ -367,6 +367,8 @@ const actions: Readonly<Record<string, Action>> = {
   },
   /** `unready NODE GROUP yes`: a check reports that the node would be unable to start the group. `no`: it would be able to. */
   unready: (world, words) => setReadiness(world, 'unready', words),
+  /** `lacks-parts NODE GROUP yes`: the comparison finds that the node lacks a package or a setting of the group. */
+  'lacks-parts': (world, words) => setReadiness(world, 'lacksParts', words),
   /** `first-check NODE 20s`: from now on, a new manager there needs that long for its first readiness check. */
   'first-check'(world, [name, time]) {
     for (const host of hostsOf(world, name)) host.agents.firstCheckMs = 1000 * Number.parseFloat(time!)
@@ -497,7 +499,7 @@ function orderOf(verb: string, what: string | undefined, more: readonly string[]
 
 function setReadiness(
   world: SimulatedWorld,
-  type: 'unready' | 'outdated' | 'lacksData',
+  type: 'unready' | 'outdated' | 'lacksData' | 'lacksParts',
   [name, group, is]: readonly string[],
 ): boolean {
   const host = world.host(name as NodeId)

@@ -4,9 +4,9 @@ import type { Stats } from 'node:fs'
 import { lstat, readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 
-const mostBytes = 256 * 2 ** 20
+export const mostBytes = 256 * 2 ** 20
 /** The daemon reads all names for each copy, so their number is limited too. */
-const mostEntries = 10_000
+export const mostEntries = 10_000
 
 /** Files of MariaDB and MySQL, PostgreSQL, SQLite with a write-ahead log, MongoDB and OpenLDAP. */
 const databaseFile = /^(ibdata1|aria_log_control|PG_VERSION|WiredTiger|data\.mdb|.+\.(db|sqlite3?)-wal)$/

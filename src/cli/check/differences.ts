@@ -2,7 +2,7 @@
 import type { Advice } from '../../agents/base/results.ts'
 import { withFix } from '../../common/advice.ts'
 import { isShellSafe } from '../../common/untrustedText.ts'
-import { differencesOf } from '../../files/inventory.ts'
+import { differencesOf } from '../../files/differences.ts'
 import type { Facts, Skew } from './facts.ts'
 import { missingProgram } from './programFacts.ts'
 

@@ -69,10 +69,10 @@ function keepPinging(address: string, answered: (atMs: number) => void): () => v
   return prober.close
 }
 
-/** An error page is no answer, unless the service gave one before. 429 may come from a limit on the rate of this probe. */
+/** An error page is no answer, unless the service has refused the probe before too, as it may without a login. 429 may come from a limit on the rate of this probe. */
 function startAsking(question: ServiceQuestion, before: number): ClientProbe {
   const answersMs: number[] = []
-  const counts = (status: number): boolean => status < 400 || before >= 400 || status === 429
+  const counts = (status: number): boolean => status < 400 || (status < 500 && before >= 400) || status === 429
   const timer = setInterval(async () => {
     const status = await askService(question)
     if (status !== undefined && counts(status)) answersMs.push(nowMs())

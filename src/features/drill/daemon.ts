@@ -15,6 +15,7 @@ import { openProofs, type TellLine } from '../../daemon/fencing/proofs.ts'
 import { type DrillAnswer, type DrillRecord, drillStatus } from '../../protocol/drill.ts'
 import type { DrillRequest } from '../../protocol/requests.ts'
 import type { Finding, Status } from '../../protocol/status.ts'
+import { resultOf } from '../../views/drillTexts.ts'
 import { openDrillFile, type Unfinished } from './drillFile.ts'
 import { planDrill, planText } from './plan.ts'
 import { type DrillTools, runDrill, undoDrill } from './run.ts'
@@ -59,10 +60,13 @@ function openDrills(options: NodeTools, stateDir: string) {
     return withheld !== undefined
   }
 
-  async function finish({ time, kind }: Unfinished, outcome: Pick<DrillRecord, 'result' | 'why' | 'left' | 'groups'>) {
+  async function finish(
+    { time, kind }: Unfinished,
+    outcome: Pick<DrillRecord, 'result' | 'isUnproven' | 'why' | 'left' | 'groups'>,
+  ) {
     const record = { time, kind, node: settings.self, deadtimeS, ...outcome }
     const unsaved = await file.end(record)
-    const text = [`drill ${kind}: ${record.result}`, record.why, record.left, unsaved].filter(Boolean).join('; ')
+    const text = [`drill ${kind}: ${resultOf(record)}`, record.why, record.left, unsaved].filter(Boolean).join('; ')
     say(record.result === 'failed' ? 'ERROR' : 'info', text) // the operator might have lost the terminal
     return { code: record.result === 'passed' ? exit.done : exit.failed, text: unsaved ?? '', drills: [record] }
   }

@@ -5,7 +5,7 @@ import { clean } from '../../common/untrustedText.ts'
 import type { DrilledGroup, DrillKind, DrillRecord } from '../../protocol/drill.ts'
 import { table } from '../../system/table.ts'
 import { wrap } from '../../system/terminal.ts'
-import { slowestS, verdictOf } from '../../views/drillTexts.ts'
+import { resultOf, slowestS, verdictOf } from '../../views/drillTexts.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 
 export function renderDrill(drill: DrillRecord, width: number): string {
@@ -44,7 +44,7 @@ export function renderDrills(drills: readonly DrillRecord[], width: number): str
     return [
       `${dayOf(drill.time)} ${clockOf(drill.time).slice(0, 5)}`,
       drill.kind,
-      drill.result,
+      resultOf(drill),
       tookS === undefined ? '-' : tenths(tookS),
       outages.length === 0 ? '-' : tenths(Math.max(...outages)),
     ]

@@ -44,7 +44,7 @@ export interface DrillOptions {
   readonly abort: AbortSignal
 }
 
-type Outcome = Pick<DrillRecord, 'result' | 'why' | 'left' | 'groups'>
+type Outcome = Pick<DrillRecord, 'result' | 'isUnproven' | 'why' | 'left' | 'groups'>
 
 const pollMs = 10
 /** How long a probe may need for an answer from a group that runs: before the drill, and after each move. */
@@ -67,6 +67,8 @@ export async function runDrill(
   const probes = new Map<GroupName, ClientProbe>()
   const probeOf = ({ group }: Stopwatch) => probes.get(group.name)
   let watches: readonly Stopwatch[] = []
+  /** Why the drill cannot tell what clients get. */
+  let blindness: string | undefined
 
   /** Why the drill must end at once: the cluster has a real problem, or an operator wants it. */
   function trouble(): string | undefined {
@@ -127,9 +129,11 @@ export async function runDrill(
     for (const [name, probe] of probes) {
       if (probe.answersMs.length > 0) continue
       tell(`${name}: no answer to the probe (${probe.what}), so the drill measures only when the group runs`)
+      blindness ??= `the probe of ${name} (${probe.what}) had no good answer before the drill; repair the service, or name its port with --port`
       probe.close()
       probes.delete(name)
     }
+    if (probes.size === 0) blindness ??= 'no group has a service address, so no probe could ask it'
     watches = groups.map(group => ({ group, from: ownerOf(node().state(), group), beganMs: nowMs() }))
     return trouble()
   }
@@ -171,8 +175,11 @@ export async function runDrill(
     const limitMs = kind === 'move' ? moveMs : maxMs
     const where = kind === 'network' ? ' on the other node' : ''
     const none = `no node took over within ${seconds(limitMs)}; to see why, type${where}: tandem history`
+    const unbegun = await until(limitMs, none, () => watches.every(({ startingMs }) => startingMs !== undefined))
+    // A slow start outlasts the silence. The old report would then halt it.
+    if (unbegun === undefined && kind === 'network') tools.withholdReports(false)
     const why =
-      (await until(limitMs, none, () => watches.every(({ startingMs }) => startingMs !== undefined))) ??
+      unbegun ??
       (await until(moveMs, 'the start did not end', () => watches.every(({ runningMs }) => runningMs !== undefined)))
     if (why !== undefined) return why
     for (const { group, to } of watches) tell(`${group.name}: runs on ${to}`)
@@ -194,9 +201,11 @@ export async function runDrill(
     const why = failure ?? (answers ? undefined : 'the probe has no answer since the groups moved back')
     const outageBackS = (name: string): number | undefined =>
       inSeconds(longestGapMs(why ? [] : (probes.get(name as GroupName)?.answersMs ?? []), backMs, endMs))
+    const hasWorked = why === undefined && left === undefined
     return {
-      result: why === abortedText ? 'interrupted' : why === undefined && left === undefined ? 'passed' : 'failed',
-      why,
+      result: why === abortedText ? 'interrupted' : hasWorked && blindness === undefined ? 'passed' : 'failed',
+      ...(hasWorked && blindness !== undefined && { isUnproven: true }),
+      why: hasWorked ? blindness : why,
       left,
       groups: results.map(result => ({ ...result, outageBackS: outageBackS(result.group) })),
     }

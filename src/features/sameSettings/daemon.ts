@@ -1,28 +1,27 @@
 /**
- * What speaks against a take-over of a group: the other node has other settings or packages, or has never served the data of
- * the group. Only settings that choose other data prevent it (dataChoices.ts), and other uids end its promise (dataOwners.ts).
+ * What speaks against a take-over of a group: the other node lacks a part of it, has other settings, or has never served it. A missing
+ * part forbids the moves that can wait. Only settings that choose other data prevent a take-over (dataChoices.ts), and other uids end
+ * its promise (dataOwners.ts).
  */
 
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as v from 'valibot'
 import { advise, toType } from '../../common/advice.ts'
 import { jsonText } from '../../common/jsonText.ts'
+import { alikeName } from '../../common/serviceFiles.ts'
 import type { NodeId } from '../../common/types.ts'
 import { claimHere } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
+import { ownerOf } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { FactValues } from '../../daemon/control/sharedFacts.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
-import { ending, repeat } from '../../daemon/resources/repeat.ts'
-import {
-  differencesOf,
-  groupsWithoutData,
-  type HostDifference,
-  hasServicesToCompare,
-  type Inventory,
-  inventoryReader,
-} from '../../files/inventory.ts'
-import type { Finding, GroupStatus } from '../../protocol/status.ts'
+import { ending, type LookNow, repeat } from '../../daemon/resources/repeat.ts'
+import { differencesOf, type HostDifference } from '../../files/differences.ts'
+import { groupsWithoutData, hasServicesToCompare, type Inventory, inventoryReader } from '../../files/inventory.ts'
+import { partsScopeOf } from '../../files/parts.ts'
+import type { Finding, GroupStatus, Wording } from '../../protocol/status.ts'
 import { hasData } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
@@ -31,6 +30,7 @@ import { withRemark } from '../../views/fates.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
 import { compareChoices } from './dataChoices.ts'
 import { dataOwners } from './dataOwners.ts'
+import { forbidsMove, type GroupParts, groupParts, StoredParts } from './groupParts.ts'
 
 const everyMs = 5_000
 /** No decision depends on these differences. */
@@ -43,12 +43,21 @@ const mostWarnings = 5
 
 const Served = v.object({ version: v.literal(1), groups: v.array(v.string()) })
 
+const Parts = v.object({ version: v.literal(1), groups: v.record(v.string(), StoredParts) })
+
 const untried = (group: string): string => `untried ${group}`
 
 export function sameSettingsFeature({ dirs, node, say }: Daemon, history: HistoryFeature): Feature {
   const path = join(dirs.stateDir, 'served.json')
   const loss = 'this node no longer knows which groups it has run'
   const served = new Set(readStoredNow(path, Served, loss, text => say('WARN', text))?.groups)
+  const partsPath = join(dirs.stateDir, 'parts.json')
+  const partsLoss = 'this node learns anew what its groups need'
+  let stored = readStoredNow(partsPath, Parts, partsLoss, text => say('WARN', text))?.groups ?? {}
+  let allParts: readonly GroupParts[] = []
+  let ofParts: FactValues = new Map()
+  /** What this node had when it was last found to be like the others. */
+  let alike = ''
   let saving: Promise<unknown> = Promise.resolve()
   let tools: NodeTools | undefined
   let inventory: Inventory | undefined
@@ -63,19 +72,25 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
   function share(): void {
     if (tools === undefined || inventory === undefined) return
     const groups = ownGroups(tools).map(({ name }) => name)
-    const marks = groups.filter(name => !served.has(name)).map(name => [untried(name), ''] as const)
-    tools.facts.share(
-      new Map(groups.length === 0 ? inventory : [['groups', `${groups.length}`], ...marks, ...ofOwners, ...inventory]),
-    )
+    const marks = groups.filter(isUntriedHere).map(name => [untried(name), ''] as const)
+    const ofData = groups.length === 0 ? [] : [['groups', `${groups.length}`] as const, ...marks, ...ofOwners]
+    tools.facts.share(new Map([...ofData, ...inventory, ...ofParts]))
+  }
+
+  const isUntriedHere = (name: string): boolean =>
+    !served.has(name) || allParts.some(one => one.group.name === name && one.hasNewParts())
+
+  function save(file: string, text: string): void {
+    saving = saving
+      .then(() => writeDurably(file, text))
+      .catch((error: Error) => say('info', `cannot write ${file}: ${error.message}`))
   }
 
   function remember(group: string): void {
     if (served.has(group) || !(tools && ownGroups(tools).some(({ name }) => name === group))) return
     served.add(group)
     share()
-    saving = saving
-      .then(() => writeDurably(path, jsonText({ version: 1, groups: [...served] })))
-      .catch((error: Error) => say('info', `cannot save that ${group} has run on this node: ${error.message}`))
+    save(path, jsonText({ version: 1, groups: [...served] }))
   }
 
   // An earlier release has left no file.
@@ -89,7 +104,9 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
     const successor = homes && (takeover?.node ?? homes.find(one => !on.includes(one)))
     if (takeover === undefined || successor === undefined) return group
     const isUntried =
-      successor === tools!.settings.self ? !served.has(name) : tools!.facts.of(successor as NodeId)?.has(untried(name))
+      successor === tools!.settings.self
+        ? isUntriedHere(name)
+        : tools!.facts.of(successor as NodeId)?.has(untried(name))
     return isUntried
       ? withRemark({ ...group, takeover: { ...takeover, untried: true } }, ` (not tried on ${successor})`)
       : group
@@ -102,28 +119,71 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
     const [group] = groups
     const owner = group && node().state().groups.get(group.name)?.assignment.owner
     const own = { node: settings.self, inventory }
-    return [...new Set(groups.flatMap(({ homes }) => homes))].flatMap(peer => {
+    const ofFiles = [...new Set(groups.flatMap(({ homes }) => homes))].flatMap(peer => {
       const theirs = { node: peer, inventory: facts.of(peer) ?? new Map<string, string>() }
       // The files of the node that serves are in use, so they are probably the right ones.
       return peer === owner ? differencesOf(theirs, own) : differencesOf(own, theirs)
     })
+    // The inventory names the very file.
+    const isNamed = ({ part }: HostDifference): boolean => ofFiles.some(one => `${one.part}/`.startsWith(`${part}/`))
+    const others = allParts.flatMap(one => differencesIn(one, node().state())).filter(one => !isNamed(one))
+    return [...new Map([...ofFiles, ...others].map(one => [one.text, one])).values()]
+  }
+
+  const differencesIn = (parts: GroupParts, c: Cluster): HostDifference[] =>
+    [...parts.differences(c).values()].flatMap(some => some ?? [])
+
+  const lasts = ({ part }: HostDifference): boolean =>
+    monotonicClock.nowMs() - (since.get(part) ?? Number.NaN) >= leastAgeMs
+
+  function judge(c: Cluster): void {
+    const all = [...differences(), ...allParts.flatMap(one => differencesIn(one, c))]
+    since = new Map(all.map(({ part }) => [part, since.get(part) ?? monotonicClock.nowMs()]))
+    for (const parts of allParts) {
+      const { group } = parts
+      const is = ownerOf(c, group) !== tools!.settings.self && forbidsMove(differencesIn(parts, c).filter(lasts))
+      if (is !== c.groups.get(group.name)!.lacksParts) node().post({ type: 'lacksParts', group: group.name, is })
+    }
+    const now = Object.fromEntries(allParts.map(one => [one.group.name, one.stored()]))
+    if (jsonText(now) !== jsonText(stored)) save(partsPath, jsonText({ version: 1, groups: now }))
+    stored = now
+    // `tandem sync` replaces no file that is newer than this mark.
+    const isKnown =
+      allParts.length > 0 &&
+      allParts.every(one =>
+        one
+          .differences(c)
+          .values()
+          .every(some => some !== undefined),
+      )
+    const own = `${[...ofParts]}`
+    if (!isKnown || all.length > 0 || own === alike) return
+    alike = own
+    save(join(dirs.stateDir, alikeName), '')
   }
 
   function problems(): readonly Finding[] {
-    const found = differences().filter(
-      ({ text }) => monotonicClock.nowMs() - (since.get(text) ?? Number.NaN) >= leastAgeMs,
+    const found = differences().filter(lasts)
+    const lacks = allParts.flatMap(one =>
+      one.lacks().map(text => ({
+        text: `${one.group.name} may not work on ${tools!.settings.self}: when the nodes were last compared, ${text}`,
+        ...advise('bring the other node back, or make that change here too'),
+      })),
     )
-    const more = found.length - mostWarnings
-    const rest = {
-      text: `${more} more files or packages differ`,
-      ...advise(toType('to see all', 'tandem check --live')),
+    function some(all: readonly Wording[], level: Finding['level']): Finding[] {
+      const more = all.length - mostWarnings
+      const rest = {
+        text: `${more} more files or packages differ`,
+        ...advise(toType('to see all', 'tandem sync --dry-run')),
+      }
+      return [...all.slice(0, mostWarnings), ...(more > 0 ? [rest] : [])].map(({ text, fix, commands }) => ({
+        ...{ level, code: 'UNEQUAL', subject: 'settings', text },
+        ...(fix !== undefined && { fix }),
+        ...(commands && { commands }),
+      }))
     }
-    return [...found.slice(0, mostWarnings), ...(more > 0 ? [rest] : [])].map(one => ({
-      ...one,
-      level: 'error',
-      code: 'UNEQUAL',
-      subject: 'settings',
-    }))
+    const { newer = [], other = [] } = Object.groupBy(found, ({ kind }) => (kind === 'newer' ? kind : 'other'))
+    return [...some([...lacks, ...other], 'error'), ...some(newer, 'warning')]
   }
 
   return {
@@ -132,10 +192,27 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
       end()
       tools = next
       inventory = undefined
+      allParts = []
+      ofParts = new Map()
       const groups = ownGroups(next)
       if (groups.length === 0 && !hasServicesToCompare(next.settings)) return {}
       const { ended, end: endLooks } = ending()
-      end = endLooks
+      const shared = existsSync('/run/systemd/system') ? [...groups, ...groupsWithoutData(next.settings)] : []
+      const ownParts = shared.flatMap(group => {
+        const scope = partsScopeOf(next.settings, group)
+        const options = {
+          scope,
+          before: stored[group.name],
+          say: (text: string) => say('WARN', text),
+          lookSoon: () => lookNow(1_000),
+        }
+        return scope.units.length + scope.added.length === 0 ? [] : groupParts(next, group, options)
+      })
+      allParts = ownParts
+      end = () => {
+        endLooks()
+        for (const one of ownParts) one.end()
+      }
       const read = inventoryReader(next.settings, next.host)
       const owners = dataOwners(next, groups, () => monotonicClock.nowMs())
       const compare = (c: Cluster): void => {
@@ -144,19 +221,21 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
       }
       const peers = [...new Set([...groups, ...groupsWithoutData(next.settings)].flatMap(({ homes }) => homes))]
       let compared: readonly unknown[] = []
-      const lookNow = repeat(monotonicClock, ended, 0, async () => {
+      const lookNow: LookNow = repeat(monotonicClock, ended, 0, async () => {
         const found = await read()
         if (ended.aborted) return everyMs
         const accounts = await owners.look(node().state(), found)
+        const parts: FactValues[] = []
+        for (const one of ownParts) if (!ended.aborted) parts.push(await one.look(node().state()))
         if (ended.aborted) return everyMs
+        ofParts = new Map(parts.flatMap(some => [...some]))
         ofOwners = accounts
         inventory = found
         for (const group of ranBefore) remember(group)
         share()
         const c = node().state()
         compare(c)
-        const nowMs = monotonicClock.nowMs()
-        since = new Map(differences().map(({ text }) => [text, since.get(text) ?? nowMs]))
+        judge(c)
         if (groups.length === 0) return withoutDataMs
         return groups.some(({ name }) => isInMaintenance(c, name)) ? inMaintenanceMs : everyMs
       })

@@ -4,20 +4,29 @@
  * An added node runs before any other node lists it. Otherwise a pair would count as two of three nodes for a while, and the death
  * of one would leave the other without a quorum.
  */
+
 import { exit } from '../../common/exitCodes.ts'
-import { Failure } from '../../common/failure.ts'
+import { Failure, reworded } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Group } from '../../common/types.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
-import { findNode } from '../../config/nodes.ts'
+import { findNode, nodesWithGroups } from '../../config/nodes.ts'
 import { type FileSet, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import { confirm } from '../../remote/questions.ts'
+import { thisHost } from '../../remote/remote.ts'
+import { planUpdate, surveyGroup } from '../replace/application.ts'
 import type { ReplaceFlags } from '../replace/site.ts'
 import { diskBootSteps, replicatedDisksOf } from '../setup/diskSteps.ts'
+import { inspect } from '../setup/machine.ts'
+import { asker } from '../setup/questions.ts'
+import { newEnding } from '../setup/secondNode.ts'
+import { renderSteps, runSteps, type Step } from '../setup/steps.ts'
+import { joinSurveys } from '../setup/survey.ts'
 import { unitOf } from '../setup/witnessHost.ts'
 import { type Delivery, installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { withAddresses, withNode, withoutAddresses } from './editNodes.ts'
-import { inSafeOrder, type Member } from './member.ts'
+import { inSafeOrder, type Member, notConfirmed } from './member.ts'
 import { type MachineFlags, meetNewMachine, type NewMachine } from './newMachine.ts'
 import { type ChangeStep, carryOut, refuseIfBusy } from './plan.ts'
 import { type ChangeSession, passwordFiles } from './session.ts'
@@ -55,6 +64,8 @@ export async function addNode(typed: string, flags: JoinFlags, session: ChangeSe
   if (joining === undefined) return
   if (isMember(joining, members)) return terminal.out(`Nothing to do: ${name} is a node of the cluster.\n`)
 
+  if (name !== witness && !(await bringApplications(joining, session))) return
+
   const homes = settings.groups.map(group => group.homes[0]!)
   const newcomer = { name, isWitness: name === witness, fence: flags.fence }
   const withLines = await linesTo(joining, members, witness, session)
@@ -86,6 +97,34 @@ export async function addNode(typed: string, flags: JoinFlags, session: ChangeSe
     },
     session,
   )
+}
+
+/** Before the files of the cluster, whose check needs the services. Nothing of it is undone. False after a dry run that had steps. */
+async function bringApplications({ remote, name }: NewMachine, session: ChangeSession): Promise<boolean> {
+  const { settings, terminal, flags, here } = session
+  const warn = (text: string): void => terminal.out(`warning: ${text}\n`)
+  const tools = { ask: asker(terminal, true), warn, copyConfig: 'yes', isDryRun: flags.dryRun }
+  const there = await inspect(remote)
+  const steps: Step[] = []
+  // Replicated data have two copies, so the new node never runs their group.
+  for (const group of there.isSupported ? settings.groups.filter(one => !isReplicated(one)) : []) {
+    const holder = here.status?.groups.find(one => one.name === group.name)?.on[0] ?? here.name
+    const source = await inspect(holder === here.name ? thisHost() : await session.logIn(holder))
+    const surveyed = await surveyGroup(source, settings, group, joinSurveys([]))
+    const update = await planUpdate([source, there], surveyed, { ending: newEnding() }, tools)
+    steps.push(...update.steps)
+  }
+  if (steps.length === 0) return true
+  terminal.out(renderSteps(steps))
+  if (flags.dryRun) {
+    terminal.out(
+      `Nothing was changed, because of --dry-run. The next steps can be shown when ${name} has the services.\n`,
+    )
+    return false
+  }
+  if (!(await confirm(terminal, `Give ${name} the services?`, flags.yes))) throw notConfirmed(terminal)
+  await runSteps(steps, terminal).catch(reworded(why => why, exit.failed))
+  return true
 }
 
 async function stepsForDisks(joining: NewMachine, { settings, terminal }: ChangeSession): Promise<ChangeStep[]> {
@@ -234,7 +273,9 @@ const hearing = (step: ChangeStep, node: string, limitMs: number, listener = ste
 
 function nextSteps(name: string, witness: string | undefined, { settings }: ChangeSession, isChecked = false): string {
   if (name === witness) return ''
-  const keeps = settings.groups.some(({ resources }) => resources.some(({ agent }) => agent === 'keep'))
+  // Of a pair, node replace has exchanged the keys.
+  const lacksKeys = nodesWithGroups(settings).filter(node => node !== name).length > 1
+  const keeps = lacksKeys && settings.groups.some(({ resources }) => resources.some(({ agent }) => agent === 'keep'))
   const check = isChecked ? '' : `\nTo see whether the services can start there, type on ${name}: tandem check --live`
   return keeps ? `${check}\nTo let it receive the kept folders, type: tandem keep setup` : check
 }

@@ -232,7 +232,7 @@ async function prepareAndJoin(
   const { terminal } = session
   const { prepare, copy } = plan
   const isJoined = met !== undefined && isMember(met, members) && !plan.stopsDaemon
-  const ownSteps = [...prepare, ...copy]
+  const ownSteps = [...prepare, ...plan.keys, ...copy]
   const stopped = (node: NewMachine): NewMachine => (plan.stopsDaemon ? { ...node, status: undefined } : node)
   let whyStandby: string | undefined
   const extras = { editAgentsIni: plan.editAgentsIni, isStandby: () => whyStandby !== undefined }
@@ -245,7 +245,7 @@ async function prepareAndJoin(
     return !flags.dryRun
   }
   const files = { node: found.there.name, says: 'get the files of the cluster, and start tandemd', run: async () => {} }
-  terminal.out(renderSteps([...prepare, ...(needsJoin ? [files] : []), ...copy]))
+  terminal.out(renderSteps([...prepare, ...(needsJoin ? [files, ...plan.keys] : []), ...copy]))
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
     return false
@@ -258,6 +258,7 @@ async function prepareAndJoin(
     whyStandby = plan.hasDisk ? await plan.whyOtherVersion() : undefined
     const join = early ?? (await prepareJoin(await greet(found, 'node', session)))
     await join({ ...session, flags: { ...session.flags, yes: true } })
+    await runSteps(plan.keys, terminal)
   }
   await work().catch(brokenOff)
   return true

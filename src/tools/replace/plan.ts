@@ -3,12 +3,10 @@
  * rests only on what the two machines have now, and each step may be repeated. So after a break, the next plan has what is left.
  */
 
-import { mountOf } from '../../agents/filesystem/line.ts'
 import { failIf, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { settingsOf } from '../../common/serviceFiles.ts'
 import type { Group } from '../../common/types.ts'
-import { listed } from '../../common/words.ts'
 import { copyPinsSteps } from '../setup/boards.ts'
 import { isDatabase } from '../setup/database.ts'
 import { foldersOfServer, sortsDifferently } from '../setup/dataPlan.ts'
@@ -16,23 +14,23 @@ import { type Moved, moveAsideStep } from '../setup/diskSteps.ts'
 import { measureFolders } from '../setup/folders.ts'
 import { freeBindSteps } from '../setup/freeBind.ts'
 import { hostsSteps, movedHostSteps } from '../setup/hosts.ts'
-import type { Machine } from '../setup/machine.ts'
-import { findNeeds, rightsTo, surveyPaths } from '../setup/needs.ts'
+import { keysStep } from '../setup/keptFolders.ts'
+import { surveyPaths } from '../setup/needs.ts'
 import { type Pair, sharedNetworks } from '../setup/networks.ts'
 import { ownersSteps } from '../setup/owners.ts'
 import type { OwnPackage } from '../setup/ownPackage.ts'
 import { fencePackages } from '../setup/plan.ts'
 import { planPackages } from '../setup/prepare.ts'
 import { type Program, programsOn } from '../setup/programs.ts'
-import { recipesOf, surveyServices, surveySites } from '../setup/recipes.ts'
-import { planSettings } from '../setup/secondNode.ts'
-import { checkNoPipes, copySettingsSteps, missingOn } from '../setup/serviceSettings.ts'
-import { findInstalled, handOverStep, unitOfWord } from '../setup/services.ts'
+import { recipesOf, surveyServices } from '../setup/recipes.ts'
+import { checkNoPipes, missingOn, planCopy } from '../setup/serviceSettings.ts'
 import { shell } from '../setup/shell.ts'
 import { askStatus } from '../setup/start.ts'
-import { endless, patient, printedLines, readTexts, type Step, script, type WhyNot } from '../setup/steps.ts'
-import { accountsOf, joinSurveys, type Survey, surveyUnits } from '../setup/survey.ts'
+import { patient, printedLines, readTexts, type Step, script, type WhyNot } from '../setup/steps.ts'
+import { joinSurveys } from '../setup/survey.ts'
+import { type Disk, updateSteps } from '../setup/updates.ts'
 import { compareVersions } from '../setup/versions.ts'
+import { findUnits, planGroup, planHandOver, surveyGroup } from './application.ts'
 import { inspectDatabase, whyOtherSeries, withDatabaseAt } from './database.ts'
 import { namedDisks, planDisk } from './disk.ts'
 import { whyNotServing, whyUnproven } from './proof.ts'
@@ -49,6 +47,8 @@ export interface NodePlan {
   readonly isUnsure: boolean
   readonly losses: readonly string[]
   readonly hasDisk: boolean
+  /** When it has the files of the cluster. */
+  readonly keys: readonly Step[]
   /** After `prepare`: why the machine could not run the data of the other one. */
   whyOtherVersion(): Promise<WhyNot>
 }
@@ -87,34 +87,43 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
   const units = [...moving, ...servers.map(({ unit }) => unit)]
   for (const machine of pair)
     await checkNoPipes(machine, settingsOf(units.filter(unit => recipesOf([unit]).length > 0)))
-  const asked = joinSurveys([
-    ...(await inTurn(onDisk, group => surveyServices(here, unitsOf([group]), group.name))),
-    await surveyUnits(here, units),
-    ...servers.map(server => server.survey),
-  ])
-  const survey = joinSurveys([asked, await comparedFiles(site, groups, units, asked)])
-  const paths = await surveyPaths(here, survey, [])
-  const mounts = await inTurn(
-    onDisk.flatMap(({ resources }) => resources.flatMap(resource => mountOf(resource) ?? [])),
-    ({ directory }) => planMount(site, directory),
-  )
-  const ofDisks = mounts.flatMap(({ mount, linked }) => [mount, ...linked])
-  const ofServer = servers[0] ? foldersOfServer(servers[0], paths) : []
-  const needs = await findNeeds(pair, survey, paths, [...ofDisks, ...ofServer])
-  const { missing } = await compareVersions(pair, units, needs.packages)
-  const settings = await planSettings(pair, { survey, needs, units, moving: ofDisks, ending }, tools)
+  const serverOf = (group: Group) =>
+    copied.includes(group) && group.resources.some(isDatabase) ? servers[0] : undefined
+  const surveyed = await inTurn(groups, async group => {
+    const ofRecipes = onDisk.includes(group) ? await surveyServices(here, unitsOf([group]), group.name) : {}
+    return surveyGroup(here, site.settings, group, joinSurveys([ofRecipes, serverOf(group)?.survey ?? {}]))
+  })
+  const ofCopied = surveyed.filter(({ group }) => onDisk.includes(group)).flatMap(({ disks }) => disks)
+  const mounts = await inTurn(ofCopied, disk => planMount(site, disk))
+  const ofServer = servers[0]
+    ? foldersOfServer(servers[0], await surveyPaths(here, joinSurveys([servers[0].survey]), []))
+    : []
+  const seconds = await inTurn(surveyed, one => {
+    // A server that stays as it is keeps the settings that each server has for itself.
+    const update = one.group.resources.some(isDatabase) && serverOf(one.group) === undefined ? 'overwrite' : undefined
+    return planGroup(pair, one, { ending, update }, { ...tools, isDryRun: flags.dryRun })
+  })
+  const survey = joinSurveys(surveyed.flatMap(({ asked, application }) => [asked, application.survey]))
+  const needed = seconds.flatMap(({ needs }) => needs.packages)
   const copies = [...disks, ...(await inTurn(databases, ({ plan }) => plan(ofServer)))]
   const ids = { uids: mounts.flatMap(({ uids }) => uids), gids: mounts.flatMap(({ gids }) => gids) }
-  const owners = await ownersSteps(pair, ids, { users: survey.users, warn: tools.warn })
-  const packages = [
-    ...(await thoseOfRelease(site, missing)),
-    ...needs.locales,
-    ...(await fencePackages(there, fencesIn(site))),
+  const owners = await ownersSteps(pair, ids, {
+    users: [...survey.users, ...surveyed.flatMap(({ application }) => application.accounts.map(({ name }) => name))],
+    warn: tools.warn,
+  })
+  const packages = [...seconds.flatMap(second => second.packages), ...(await fencePackages(there, fencesIn(site)))]
+  const hasKept = surveyed.some(({ kept }) => kept.length > 0)
+  const forDisk: Program[] = [
+    ...(disks.length > 0 ? (['drbdadm', 'mkfs.ext4'] as const) : []),
+    ...(hasKept ? (['rsync'] as const) : []),
   ]
-  const forDisk: Program[] = disks.length > 0 ? ['drbdadm', 'mkfs.ext4'] : []
   const programs = [...(own || packages.length > 0 ? await programsOn(here) : []), ...forDisk]
+  const origin = {
+    versions: new Map(seconds.flatMap(second => [...second.origin.versions])),
+    sources: seconds.flatMap(second => second.origin.sources),
+  }
   // A recommended plugin that the other node lacks would be a difference for good.
-  const wanted = { own, others: [...new Set(packages)], isExact: packages.length > 0 }
+  const wanted = { own, others: [...new Set(packages)], isExact: packages.length > 0, origin }
   const install = await planPackages(there, wanted, programs, flags.dryRun === true)
   const aside = mounts.flatMap(({ steps }) => steps)
   const ofCopies = copies.flatMap(({ prepare }) => prepare)
@@ -128,8 +137,8 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
   )
   const early = copies.flatMap(plan => plan.early)
   const isWhole =
-    !stopsDaemon && !settings.isCopied && install.length + needs.steps.length === 0 && site.theirStatus !== undefined
-  if (!isWhole) for (const warning of needs.warnings) tools.warn(warning)
+    !stopsDaemon && !seconds.some(({ changes }) => changes) && install.length === 0 && site.theirStatus !== undefined
+  if (!isWhole) for (const warning of seconds.flatMap(({ needs }) => needs.warnings)) tools.warn(warning)
   if (!isWhole && here.release !== there.release && survey.locales.length > 0) tools.warn(sortsDifferently)
   const prepare = [
     ...(stopsDaemon && there.nodes !== undefined ? [stopStep(pair, copied)] : []),
@@ -138,11 +147,12 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
     ...binds,
     ...early,
     ...handOver,
-    ...(isWhole ? [] : settings.steps),
+    ...(isWhole ? [] : seconds.flatMap(({ steps }) => steps)),
     ...files,
     ...(site.hasState || site.settings.fences.size === 0 ? [] : await copyPinsSteps(pair)),
     ...planHosts(pair, site.theirStatus === undefined),
     ...aside,
+    ...(isWhole ? [] : await updateSteps(pair, ofCopied)),
     ...ofCopies,
   ]
   return {
@@ -154,8 +164,9 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
     isUnsure: copies.some(({ isUnsure }) => isUnsure),
     losses: copies.flatMap(({ loss }) => loss ?? []),
     hasDisk: disks.length > 0,
+    keys: hasKept && site.theirStatus === undefined ? keysStep(pair) : [],
     whyOtherVersion: async () =>
-      (await whyOtherPackage(pair, unitsOf(onDisk), needs.packages)) ??
+      (await whyOtherPackage(pair, unitsOf(onDisk), needed)) ??
       (databases.length > 0 ? whyOtherSeries(pair) : undefined),
   }
 }
@@ -167,46 +178,11 @@ async function inTurn<From, To>(list: readonly From[], work: (one: From) => Prom
   return results
 }
 
-/** Returns the function that gives the units of groups, as far as the machine has them. */
-async function findUnits(machine: Machine): Promise<(groups: readonly Group[]) => string[]> {
-  const installed = await findInstalled(machine)
-  return groups =>
-    [...new Set(groups.flatMap(({ resources }) => resources))]
-      .flatMap(({ name, address }) => (address ? [] : (unitOfWord(name, installed, machine) ?? [])))
-      .filter((unit, at, all) => installed.units.has(unit.replace(/@.*/, '@')) && all.indexOf(unit) === at)
-}
-
-/**
- * The files that agents.ini wants equal on the nodes. The setup of release 0.5.0 has not marked those that an account has chosen. So if
- * an account can change the settings, a path that it can read counts as root's only if a file of root names it.
- */
-async function comparedFiles(
-  { pair: [here], settings }: Site,
-  groups: readonly Group[],
-  units: readonly string[],
-  asked: Survey,
-): Promise<Partial<Survey>> {
-  const words = groups.flatMap(({ resources }) =>
-    resources.flatMap(({ name }) => settings.operations.get(name)?.compare ?? []),
-  )
-  const named = words.flatMap(word => /^\??(\/.*)/.exec(word)?.[1] ?? [])
-  const unmarked = words.filter(word => word.startsWith('/'))
-  const isOpen =
-    unmarked.length > 0 &&
-    (await printedLines(here.remote, shell('open-settings'), [...settingsOf(units), ...named], patient)).length > 0
-  if (!isOpen) return { named, ofRoot: unmarked }
-  const all = joinSurveys([asked, await surveySites(here, units)])
-  const [paths, readable] = [await surveyPaths(here, all, []), await rightsTo(here, accountsOf(all), unmarked)]
-  return { named, ofRoot: unmarked.filter(path => paths.isOfRoot(path) || !readable.has(path)) }
-}
-
 const fencesIn = ({ settings }: Site): string[] => [...settings.fences.values()].flat(2).map(({ program }) => program)
 
 /** The mount point and the links into it, as the node that serves has them, and the owners of the data. */
-async function planMount({ pair: [here, there], ending }: Site, mount: string) {
-  const links = (await printedLines(here.remote, shell('links-into'), [mount], endless))
-    .map(line => line.split('\t') as [string, string])
-    .filter(words => words.length === 2)
+async function planMount({ pair: [here, there], ending }: Site, { mount, links: named }: Disk) {
+  const links = named.map(([path, name]) => [path, `${mount}/${name}`] as const)
   const measured = await measureFolders(here, mount, [])
   const look = `[ -d "$1" ] && [ -z "$(ls -A "$1")" ] && ! mountpoint -q "$1" || echo "$1"; shift
 while [ $# -gt 0 ]; do [ "$(readlink "$1")" = "$2" ] || echo "$1"; shift 2; done`
@@ -225,45 +201,13 @@ while [ $# -gt 0 ]; do [ "$(readlink "$1")" = "$2" ] || echo "$1"; shift 2; done
     bytes: measured.bytes,
   }
   const steps = unlike.length === 0 ? [] : [moveAsideStep(there, { folders, ending }, false)]
-  return { ...measured, linked: links.map(([path]) => path), steps }
-}
-
-/** Another release of the system lacks the packages that have a version in their name. */
-async function thoseOfRelease(
-  { pair: [here, there], flags, tools }: Site,
-  names: readonly string[],
-): Promise<readonly string[]> {
-  if (here.release === there.release || names.length === 0) return names
-  const asks = {
-    apt: `${flags.dryRun ? '' : `${shell('lib-apt')}apt_get update >/dev/null 2>&1 || :`}
-for name; do apt-cache policy "$name" | grep -q 'Candidate: [0-9]' || echo "$name"; done`,
-    dnf: 'for name; do dnf -q info "$name" >/dev/null 2>&1 || echo "$name"; done',
-  }
-  const lacking = await printedLines(there.remote, asks[there.installer], names, patient)
-  if (lacking.length > 0)
-    tools.warn(`${there.release} has no package ${listed(lacking)}, so ${there.name} does without`)
-  return names.filter(name => !lacking.includes(name))
+  return { ...measured, steps }
 }
 
 async function whyOtherPackage(pair: Pair, units: readonly string[], others: readonly string[]): Promise<WhyNot> {
   const { conflicts, missing } = await compareVersions(pair, units, others)
   const server = missing.find(name => /^(postgresql-(\d+|server)|(mariadb|mysql)(-community)?-server)$/.test(name))
   return conflicts[0]?.split('\n')[0] ?? (server && `${pair[1].name} lacks ${server}, which ${pair[0].name} runs`)
-}
-
-/** A unit that comes with the settings is not there yet, and nothing has started it. */
-async function planHandOver(machine: Machine, units: readonly string[], isAnyway: boolean): Promise<Step[]> {
-  const inUse =
-    'for unit; do if systemctl -q is-active -- "$unit" || [ "$(systemctl show --value -p UnitFileState -- "$unit")" = enabled ]; then echo "$unit"; fi; done'
-  const find = (): Promise<string[]> => printedLines(machine.remote, inUse, units)
-  if (units.length === 0 || (!isAnyway && (await find()).length === 0)) return []
-  const { node, says } = await handOverStep(machine, units)
-  async function run(): Promise<void> {
-    const { units: has } = await findInstalled(machine)
-    const present = units.filter(unit => has.has(unit.replace(/@.*/, '@')))
-    if (present.length > 0) await (await handOverStep(machine, present)).run()
-  }
-  return [{ node, says, run }]
 }
 
 /** What the files of the cluster name by its path, such as a password, must be there when they are checked. The machine may have its own. */
@@ -282,7 +226,7 @@ async function clusterFilesSteps({ pair, settings, ending, tools }: Site): Promi
     [...new Set([...inFolder, ...credentials])].filter(path => !shared.includes(path)),
   )
   if (paths.length === 0) return []
-  return copySettingsSteps(pair, paths, { ...tools, given: 'yes', ending, accounts: [], reported: new Map() })
+  return [...(await planCopy(pair, paths, { ...tools, given: 'yes', ending, accounts: [], reported: new Map() })).steps]
 }
 
 function planHosts(pair: Pair, isNew: boolean): Step[] {

@@ -37,6 +37,10 @@ export interface AnswerFlags extends DataFlags {
   readonly check?: string
   readonly data?: string
   readonly name?: string
+  readonly with?: readonly string[]
+  readonly without?: readonly string[]
+  readonly keep?: readonly string[]
+  readonly deployToBoth?: boolean
   readonly ping?: string
   readonly fence: readonly string[]
   readonly fenceUser?: string
@@ -95,18 +99,23 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
     read: text => readServices(hasDisk ? wordsOnDisk(text, pair[0].installer) : text, pair, installed),
   })
   const keepers = await findKeepers(pair[0], services)
-  if (!hasDisk && !namesFolder(services, keepers) && !/^n/i.test(flags.data ?? ''))
+  const kept = (flags.keep ?? []).map(path => `keep::${path}`)
+  if (
+    !hasDisk &&
+    !namesFolder({ ...services, words: [...services.words, ...kept] }, keepers) &&
+    !/^n/i.test(flags.data ?? '')
+  )
     failIf(whyTwice(services, flags) ?? whyUnplaced(keepers, pair[1].name, flags.database === true))
   const isWeb = !wantsData(flags) && services.units.some(unit => unitsOf.web.test(unit))
   const group = flags.name ?? (isWeb ? 'web' : 'main')
-  const givenCheck = flags.check ?? (wantsData(flags) ? 'none' : undefined)
   // Other words may name an agent that has a check of its own.
   const last = services.units.find(unit => unit === services.words.findLast(isService))
-  const proposal =
-    givenCheck === undefined && last !== undefined
-      ? await proposedCheck(pair[0], last, !installed[0]!.units.has(last))
-      : undefined
-  const check = await askCheck(services.words, group, givenCheck, proposal, ask)
+  // With data, the recipes bring their checks. A web server has none.
+  const web = services.units.findLast(unit => unitsOf.web.test(unit) && services.words.includes(unit))
+  const checked = flags.check === undefined ? (web ?? (wantsData(flags) ? undefined : last)) : undefined
+  const proposal = checked && (await proposedCheck(pair[0], checked, !installed[0]!.units.has(checked)))
+  const givenCheck = flags.check ?? (wantsData(flags) && proposal === undefined ? 'none' : undefined)
+  const check = await askCheck(services.words, proposal && checked, group, givenCheck, proposal, ask)
   const hasNoData = !wantsData(flags) && /^n/i.test(await askData(services.words, flags.data, ask))
   const ping = await ask<PingNode>({
     about:
@@ -125,9 +134,10 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
 const aboutCheck = `A health check keeps the address on a machine where the service works. Write tcp://127.0.0.1:80,
 http://127.0.0.1/health, command PROGRAM ARGUMENTS, or none.`
 
-/** The check belongs to the `healthy::` among the words, or else to the last service. Without either it gets a `healthy::`. */
+/** The check belongs to the `healthy::` among the words, or else to the service for which it is proposed, or to the last one. Without either it gets a `healthy::`. */
 async function askCheck(
   words: readonly string[],
+  proposedFor: string | undefined,
   group: string,
   given: string | undefined,
   proposal: string | undefined,
@@ -136,7 +146,7 @@ async function askCheck(
   const [named, second] = words.filter(word => word.startsWith('healthy::'))
   if (second !== undefined)
     throw failure`this command writes one health check; leave out ${second}, and add it to haresources and agents.ini later`
-  const service = named === undefined ? words.findLast(isService) : undefined
+  const service = named === undefined ? (proposedFor ?? words.findLast(isService)) : undefined
   const resource = named ?? service ?? `healthy::${group}`
   return ask({
     about: aboutCheck,

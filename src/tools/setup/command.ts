@@ -18,20 +18,23 @@ const examples = `Examples:
 
 const about = `
 Type this command as root on the machine that is to run the services. It logs in to the other
-machine with your own ssh settings, and asks for a password if it needs one. It leaves no ssh key
-and no entry in known_hosts behind.
+machine with your own ssh settings, and asks for a password if it needs one. That login leaves
+no ssh key and no entry in known_hosts behind.
 
 The command asks for what the options do not say, checks both machines, and shows what it will
 do. Then it installs the missing packages, writes the files, and starts Tandem. If a step fails,
 it undoes all steps. If it is broken off, type it again. On a pair that is set up already, it
 changes nothing.
 
+The other machine gets the whole application: the packages of the services with their modules,
+their settings, programs, sites, accounts and jobs. The plan names what stays only on this host.
+Sites and renewed certificates then follow by themselves; after other changes, type "tandem sync".
+
 With --disk, the data of the services move to a disk that DRBD replicates. With --database, the
 MariaDB or MySQL of this host gets a replica. Both need --fence, --witness or --person-decides.
 The command never takes a disk that is in use, erases only what --erase names, and keeps the
-original data. It asks the running service what it needs, and gives that to the other machine.
-At the end it tries the service there; --yes alone leaves that out. A service that is known to keep
-data, such as a database, NFS or Nagios, is refused without --disk, --database or --data none.
+original data. At the end it tries the service on the other machine; --yes alone leaves that out.
+A service that writes data is refused without --disk, --database, --keep or --data none.
 
 The other node takes over after 1 s if the group has only an address and a check, there is a ping
 node, and nftables works on both machines; after 3 s with data and a witness on real servers; after
@@ -57,7 +60,7 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     )
     .option(
       '--copy-config <yes|no>',
-      'copy differing settings of the services, and the pages of a web server, to the other machine; default: yes',
+      'copy the settings, programs and sites of the services to the other machine; default: yes',
     )
     .option('--name <name>', 'the name of the group; default: web for a web server, otherwise main')
     .option('--ping <address>', 'the ping node, or none; default: the router of both machines')
@@ -67,6 +70,26 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
       repeatable,
       [],
     )
+    .optionsGroup('The application:')
+    .option(
+      '--with <name>',
+      'a package, file or folder that the other machine needs too; can be repeated',
+      repeatable,
+      [],
+    )
+    .option(
+      '--without <name>',
+      'a package, file, folder or account that it must not get; can be repeated',
+      repeatable,
+      [],
+    )
+    .option(
+      '--keep <folder>',
+      'copy each change of this folder to the other machine, although clients write to it and a crash can lose the last seconds; can be repeated',
+      repeatable,
+      [],
+    )
+    .option('--deploy-to-both', 'only compare sites and certificates, and do not copy each change; no ssh key is made')
     .optionsGroup('Data:')
     .option(
       '--disk <device>',
@@ -74,7 +97,12 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
       repeatable,
       [],
     )
-    .option('--mount <folder>', 'where the disk is mounted; the data in this folder move to the disk')
+    .option(
+      '--mount <folder>',
+      'a folder whose data move to the disk; can be repeated. The folders to which the services write move there anyway',
+      repeatable,
+      [],
+    )
     .option('--database', 'make a pair of the MariaDB or MySQL of this host and a replica on the other machine')
     .option(
       '--round-floats',
@@ -106,6 +134,7 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
       '--prove',
       'with data: try the service on the other machine, prove the fencing and run a drill while a client writes, without asking; also for a pair that exists',
     )
+    .option('--verbose', 'show all files and steps of a long plan')
     .option('--undo', 'only undo a setup that was broken off')
     .option('--dry-run', 'check both machines and show what would be done, but change nothing', false)
     .optionsGroup('Package and login:')

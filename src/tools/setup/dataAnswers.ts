@@ -1,8 +1,10 @@
 /** The questions and options that only a pair with a disk or a database has: where the data are, and what protects them. */
+
 import { posix } from 'node:path'
 import { failIf, failure } from '../../common/failure.ts'
 import { unitsOf } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
+import { surveyApplication } from './application.ts'
 import { ofSystem } from './folders.ts'
 import type { Pair } from './networks.ts'
 import { type Ask, matching } from './questions.ts'
@@ -13,7 +15,7 @@ import type { Keeper } from './unplacedData.ts'
 
 export interface DataFlags {
   readonly disk?: readonly string[]
-  readonly mount?: string
+  readonly mount?: readonly string[]
   readonly database?: boolean
   readonly roundFloats?: boolean
   readonly erase?: readonly string[]
@@ -35,8 +37,10 @@ interface Protection {
 }
 
 export interface DataAnswers extends Protection {
-  /** `devices` are in the order of the pair. */
-  readonly disk?: { readonly devices: readonly string[]; readonly mount: string } | undefined
+  /** `devices` are in the order of the pair. `more` has the further folders of `--mount`. */
+  readonly disk?:
+    | { readonly devices: readonly string[]; readonly mount: string; readonly more: readonly string[] }
+    | undefined
   readonly hasDatabase: boolean
   readonly roundFloats: boolean
   /** What may be erased, each as NODE=DEVICE or NODE=databases. */
@@ -49,7 +53,7 @@ export const wantsData = (flags: DataFlags): boolean => wantsDisk(flags) || flag
 
 /** Refuses options that would have no effect, or that contradict each other. */
 export function whyNotForData(flags: DataFlags): WhyNot {
-  if (flags.mount !== undefined && !wantsDisk(flags)) return '--mount needs the option --disk DEVICE'
+  if (flags.mount?.length && !wantsDisk(flags)) return '--mount needs the option --disk DEVICE'
   if (flags.roundFloats && !flags.database) return '--round-floats needs the option --database'
   if (wantsData(flags))
     return /^n/i.test(flags.data ?? '') ? '--data none contradicts --disk and --database; leave it out' : undefined
@@ -99,21 +103,25 @@ async function askDisk(
   const devices = pair.map(({ name }) => forBoth ?? typed.find(one => one.startsWith(`${name}=`))?.split('=')[1] ?? '')
   if (typed.length > 2 || devices.some(device => !/^\/dev\/[\w./:+@-]+$/.test(device)))
     throw failure`--disk: write one device for both machines, such as --disk /dev/vdb, or ${pair.map(({ name }) => `--disk ${name}=DEVICE`).join(' ')}`
-  // Only a recipe finds the data of a service. Those of another one are in the folder that the administrator names.
+  const [first, ...more] = flags.mount ?? []
+  for (const path of more) if (whyNoMount(path)) throw failure`--mount ${path}: ${whyNoMount(path)}`
   const areFound = keepers.every(({ name }) => recipesOf([name]).length > 0)
-  const [usual] = recipesOf(areFound ? units : []).flatMap(({ mount }) => mount?.[pair[0].installer] ?? [])
+  const [ofRecipe] = recipesOf(areFound ? units : []).flatMap(({ mount }) => mount?.[pair[0].installer] ?? [])
+  const scope = { units, added: [], leftOut: [], moving: [] }
+  const folders = (first ?? ofRecipe) === undefined ? (await surveyApplication(pair[0], scope)).folders : []
+  const usual = ofRecipe ?? folders.find(({ isDeployed, byRoot }) => byRoot && !isDeployed)?.path
   const mount = await ask({
     about: 'The replicated disk is mounted on a folder. What is in that folder now is copied to the disk.',
     text: 'Folder for the disk',
     option: '--mount FOLDER',
-    given: flags.mount,
+    given: first,
     ...(usual !== undefined && { usual }),
     read(text) {
       failIf(whyNoMount(text))
       return posix.resolve(text)
     },
   })
-  return { devices, mount }
+  return { devices, mount, more: more.map(path => posix.resolve(path)) }
 }
 
 export function whyNoMount(text: string): WhyNot {

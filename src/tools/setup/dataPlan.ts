@@ -11,13 +11,14 @@ import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { isMine } from '../../common/hostNetwork.ts'
 import { isWildcard } from '../../common/listening.ts'
-import { settingsOf } from '../../common/serviceFiles.ts'
+import { comparedIn, settingsOf } from '../../common/serviceFiles.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { isReliable } from '../../config/watchdog.ts'
 import { watchdogFacts } from '../../files/watchdogFacts.ts'
 import { megabytes, type ProgressBar } from '../../system/progress.ts'
 import type { SetupAnswers } from './answers.ts'
+import type { Application } from './application.ts'
 import { type DataAnswers, whyNoMount } from './dataAnswers.ts'
 import {
   accountsStep,
@@ -57,22 +58,25 @@ import { chooseResource, deviceOf, fileOf, loadModule, resourceText } from './dr
 import type { Storage } from './files.ts'
 import { findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from './folders.ts'
 import { freeBindSteps } from './freeBind.ts'
+import { keptIn } from './keptFolders.ts'
 import type { Machine } from './machine.ts'
-import { findNeeds, type Paths, surveyPaths } from './needs.ts'
+import { type Paths, surveyPaths } from './needs.ts'
 import type { Network, Pair } from './networks.ts'
 import { checkOpenFiles, sayOtherUsers } from './otherUsers.ts'
 import { ownersSteps } from './owners.ts'
+import type { PlacedAnswers } from './placeFolders.ts'
 import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
-import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
+import { hostNameFor, mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { comparable, newEnding, ownDataOn, planSettings, type SettingsPlan, type SettingsTools } from './secondNode.ts'
-import { checkNoPipes, type Edit, editSteps } from './serviceSettings.ts'
+import { newEnding, ownDataOn, planSecondNode, type SecondNode, type SettingsTools } from './secondNode.ts'
+import { checkNoPipes, type Edit, editSteps, missingOn } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
 import { filesStep, isTrue, type NewFile, printedLines, type Step, script, undoneBy } from './steps.ts'
-import { accountsOf, joinSurveys, type Survey, surveyUnits } from './survey.ts'
+import { accountsOf, joinSurveys, type Survey } from './survey.ts'
 import { timesOf } from './times.ts'
+import { updateSteps } from './updates.ts'
 import { compareVersions } from './versions.ts'
 import { wayOfCopyStep } from './wayOfCopy.ts'
 
@@ -100,8 +104,8 @@ interface Part extends Phases {
 
 export interface DataPlan extends Part {
   readonly storage: Storage
-  /** For the other machine. */
-  readonly packages: readonly string[]
+  readonly second: SecondNode
+  readonly aboutDisk: readonly string[]
   /** After the packages, before anything else is changed. */
   readonly checks: readonly Step[]
   readonly settings: readonly Step[]
@@ -113,7 +117,7 @@ export interface DataPlan extends Part {
 
 interface Site {
   readonly pair: Pair
-  readonly answers: SetupAnswers
+  readonly answers: PlacedAnswers
   readonly data: DataAnswers
   /** For the replication. */
   readonly network: Network
@@ -127,7 +131,7 @@ interface Asked {
   readonly moved: Survey
   /** The database that runs on both machines. */
   readonly server: Server | undefined
-  /** Of both. */
+  /** Of both, and of the application. */
   readonly all: Survey
   readonly paths: Paths
 }
@@ -149,19 +153,23 @@ async function askServices({ pair, answers, data }: Site): Promise<Asked> {
   const settings = settingsOf(databases)
   await allInOrder(pair.map(machine => checkNoPipes(machine, settings)))
   const needed = neededAddresses(answers)
-  const moved = data.disk ? await surveyServices(here, units, answers.group, needed) : await surveyUnits(here, units)
+  const moved = data.disk ? await surveyServices(here, units, answers.group, needed) : {}
   const server = unit === undefined ? undefined : await inspectServer(here, unit, data.roundFloats, needed)
-  const ofUnit = server ? await surveyUnits(here, [server.unit]) : {}
-  const all = joinSurveys([moved, server?.survey ?? {}, ofUnit])
+  const all = joinSurveys([moved, server?.survey ?? {}, answers.application.survey])
   failIf(all.obstacles[0])
   const usual = data.disk ? recipesOf(units).flatMap(({ mount }) => mount?.[here.installer] ?? []) : []
-  return { moved: joinSurveys([moved]), server, all, paths: await surveyPaths(here, all, usual) }
+  return {
+    moved: joinSurveys([moved]),
+    server,
+    all,
+    paths: await surveyPaths(here, all, [...usual, ...(data.disk ? [data.disk.mount, ...data.disk.more] : [])]),
+  }
 }
 
 /** Plans, and changes nothing. */
 export async function planData(
   pair: Pair,
-  answers: SetupAnswers,
+  answers: PlacedAnswers,
   data: DataAnswers,
   links: readonly Network[],
   tools: DataTools,
@@ -176,13 +184,22 @@ export async function planData(
   const disk = data.disk && (await planDisk(site, data.disk, asked))
   const database = server && (await planDatabase(site, server, paths, disk?.moving ?? []))
   const moving = disk?.moving ?? []
-  const needs = await findNeeds(pair, asked.all, paths, [...moving, ...(database?.folders ?? [])])
   const units = [...services.units, ...(server ? [server.unit] : [])]
-  const versions = await compareVersions(pair, units, needs.packages)
-  failIf(versions.conflicts[0])
   const recipes = [...(disk ? recipesOf(services.units) : []), ...(database ? [mariadb] : [])]
   await checkEmpty(pair, recipes, data.erased)
-  const settings = await planSettings(pair, { survey: asked.all, needs, units, moving, ending }, tools)
+  const { application, compared } = answers
+  const second = await planSecondNode(
+    pair,
+    {
+      ...{ application, survey: asked.all, paths, group, units, ending, hasNoData: false },
+      moving: [...moving, ...keptIn(services.words)],
+      ownData: database?.folders ?? [],
+      leftOut: comparedIn(compared).leftOut,
+    },
+    tools,
+  )
+  failIf(second.conflicts[0])
+  const { needs } = second
   const changes = disk ? await planChanges(site, asked.moved, disk.folders) : []
   const listening = await allInOrder(
     asked.all.listeners.map(async one => ({ ...one, list: await one.widened(one.running, neededAddresses(answers)) })),
@@ -199,6 +216,7 @@ export async function planData(
     programs: recipes.flatMap(({ programs }) => programs ?? []),
     folders: moving,
     address: address.address,
+    travelling: application.jobs.map(({ name }) => name),
     letsRootWrite: server !== undefined && !server.variables.has('super_read_only'),
   })
   const dependents = await dependentsOf(here.remote, services.units)
@@ -220,7 +238,7 @@ export async function planData(
   }
   const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
-  const sections = sectionsFor(site, asked.moved, settings, database?.section)
+  const sections = sectionsFor(site, asked.moved, [...compared, ...second.compared], database?.section)
   const hasLogins = recipes.includes(mariadb)
   return {
     programs: all('programs'),
@@ -229,9 +247,10 @@ export async function planData(
     prepare: [...(database?.prepare ?? []), ...(disk?.prepare ?? [])],
     stopped: all('stopped'),
     storage: { resources, section: sections.text, files: [...sections.files, ...(database?.files ?? [])] },
-    packages: [...new Set([...versions.missing, ...needs.locales])],
+    second,
+    aboutDisk: disk ? [disk.about] : [],
     checks: [check, ...pair.map(guardStep).reverse(), ...(database?.checks ?? [])],
-    settings: [...binds.flat(), ...settings.steps, ...changes],
+    settings: [...binds.flat(), ...second.steps, ...changes],
     outline: {
       group,
       address: address.address,
@@ -271,7 +290,7 @@ function sayTrial(other: string, trial: DataTools['trial'], restartMs: number): 
  * The sections of agents.ini, and the scripts of their checks. Those lie in resource.d, because `tandem push` and `tandem node replace`
  * copy that folder, and only call the check in the package. A check is patient, because its failure restarts the service.
  */
-function sectionsFor({ answers }: Site, survey: Survey, settings: SettingsPlan, ofDatabase: string | undefined) {
+function sectionsFor({ answers }: Site, survey: Survey, paths: readonly string[], ofDatabase: string | undefined) {
   const { words, units } = answers.services
   const wordOf = (unit: string): string | undefined => words.find(word => serviceOf(word) === unit)
   const own = survey.checks.flatMap(one => {
@@ -288,10 +307,11 @@ function sectionsFor({ answers }: Site, survey: Survey, settings: SettingsPlan, 
     ]),
   )
   if (ofDatabase !== undefined) sections.set(databaseResource, ofDatabase.trimEnd())
-  const paths = comparable(settings, survey)
-  const owner = [...sections.keys()].at(0) ?? units.map(wordOf).find(word => word !== answers.check?.resource)
-  if (owner !== undefined && paths.length > 0)
-    sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)
+  const owner =
+    [...sections.keys()].at(0) ??
+    units.map(wordOf).find(word => word !== answers.check?.resource) ??
+    answers.address.word
+  if (paths.length > 0) sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)
   const files = [...new Map(own.map(one => [one.script, one.variables]))].map(([name, variables]): NewFile => {
     const all = Object.entries({ address: answers.address.address, ...variables, check: name })
     const head = all.map(([key, value]) => `${key}=${shellWord(value)}\n`).join('')
@@ -380,6 +400,15 @@ function mountFor(
   return isNamed && whyNoMount(chosen) === undefined ? chosen : typed
 }
 
+/** The other folders of a disk would lie in its mount point. So that must be root's, and no client may see it. */
+const isPlain = (path: string, { folders }: Paths): boolean =>
+  path.startsWith('/var/lib/') && folders.some(one => one.path === path && one.owner === 'root')
+
+const isInUse = (path: string, { folders }: Application, paths: Paths): boolean =>
+  !isPlain(path, paths) && folders.some(one => isWithin(one.path, path) || isWithin(path, one.path))
+
+const ownMountFor = (group: string): string => `/srv/${hostNameFor(group)}-disk`
+
 async function planDisk(
   { pair, answers, data, network, ending, tools }: Site,
   wanted: NonNullable<DataAnswers['disk']>,
@@ -391,18 +420,33 @@ async function planDisk(
   if (here.architecture !== there.architecture && recipes.some(({ isBinary }) => isBinary))
     throw failure`${here.name} has the architecture ${here.architecture}, and ${there.name} has ${there.architecture}, so the database of one could not read the files of the other\nChoose two machines of one kind.`
   const disks = await chooseDisks(pair, wanted.devices, data.erased)
-  const mount = mountFor(wanted.mount, recipes, here.installer, asked)
-  if (mount !== wanted.mount)
-    tools.warn(`the data are in ${mount}, so the disk is mounted there, and not on ${wanted.mount}`)
+  const first = mountFor(wanted.mount, recipes, here.installer, asked)
+  if (first !== wanted.mount)
+    tools.warn(`the data are in ${first}, so that folder moves to the disk, and not ${wanted.mount}`)
   const real = outermost(moved.data.map(paths.real))
   const usual = recipes.flatMap(({ folders = [] }) => folders).map(paths.real)
   const reported = real.filter(path => belongsTo(moved.users, path, paths) && !usual.includes(path))
+  const written = answers.application.folders.filter(
+    ({ path, isDeployed }) => !isDeployed && ![...usual, ...answers.kept].some(folder => isWithin(path, folder)),
+  )
+  const further = [...wanted.more, ...written.map(({ path }) => path)].filter(path => !isWithin(path, first))
+  const [unknown] = wanted.more.length === 0 ? [] : await missingOn(here, wanted.more)
+  if (unknown !== undefined) throw failure`--mount ${unknown}: ${here.name} has no such folder`
+  const hasLinks = [...further, ...usual, ...reported].some(
+    path => !isWithin(path, first) && paths.folders.some(one => one.path === path),
+  )
+  const isTaken =
+    isInUse(first, answers.application, paths) ||
+    (further.length > 0 && paths.folders.some(({ path }) => path === first) && !isPlain(first, paths))
+  const mount = hasLinks && isTaken ? ownMountFor(answers.group) : first
   const folders = await findFolders(
     pair,
     mount,
     {
-      moving: [...usual, ...reported],
-      reported: reported.filter(path => path !== wanted.mount),
+      moving: [first, ...further, ...usual, ...reported],
+      reported: [...reported, ...written.flatMap(({ path, byRoot }) => (byRoot ? [] : path))].filter(
+        path => path !== wanted.mount,
+      ),
       ofRoot: recipes.flatMap(({ ofRoot }) => ofRoot ?? []),
       inside: [...real, ...moved.served],
     },
@@ -421,7 +465,10 @@ async function planDisk(
   if (!hasRoom(disks[0].bytes, folders))
     throw failure`${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
   const unusedStep = await checkOpenFiles(here, answers.services.units, moving, tools.warn)
-  const first = await ownersSteps(pair, folders)
+  const users = answers.application.accounts.map(({ name }) => name)
+  const owners = await ownersSteps(pair, folders, { users: [...moved.users, ...users], warn: tools.warn })
+  const links = folders.linked.map(path => [path, nameOnDisk(path)] as const)
+  const forUpdates = await updateSteps(pair, [{ mount, units: answers.services.units, links }])
   const resource = await chooseResource(
     pair,
     network,
@@ -442,7 +489,8 @@ async function planDisk(
     resources: [`drbddisk::${resource.name}`, `Filesystem::${deviceOf(resource)}::${folders.mount}::ext4`],
     programs: ['drbdadm', 'rsync', 'mkfs.ext4'] as const,
     shown: [{ path: fileOf(resource), text: resourceText({ ...resource, secret: '***' }, asksTandem), mode: '644' }],
-    first,
+    first: owners,
+    about: `${listed(outermost(moving.filter(path => path !== ownMountFor(answers.group))))} ${folders.linked.length > 0 ? 'move' : 'moves'} to ${disks[0].device}, which is formatted on both machines, and mounted on ${mount}.${folders.linked.length > 0 ? ' Links lead there from the old places.' : ''}`,
     prepare: [
       ...unitSteps.flat(),
       moveAsideStep(there, disk, false),
@@ -451,6 +499,7 @@ async function planDisk(
       fileSystemStep(here, disks[0], disk),
       firstCopyStep(here, disk, tools.bar),
       ...handler(there),
+      ...forUpdates,
       unusedStep,
     ],
     stopped: [

@@ -1,4 +1,5 @@
 /** The dialogue of `tandem setup`: before its plan, around its steps, and after a call that was broken off. */
+
 import { existsSync } from 'node:fs'
 import { exit } from '../../common/exitCodes.ts'
 import { failure } from '../../common/failure.ts'
@@ -8,6 +9,7 @@ import { holdSignals } from '../../system/holdSignals.ts'
 import { wrap } from '../../system/terminal.ts'
 import type { SetupAnswers } from './answers.ts'
 import { carryOutPlan, failHandedOver, finish, type GuardedRun, sayUndone, undoAll } from './carryOutPlan.ts'
+import { type Answers, answersBeforeSetup } from './clients.ts'
 import type { DataAnswers } from './dataAnswers.ts'
 import { serverUnit, usualServer } from './database.ts'
 import { chooseDisks } from './disks.ts'
@@ -82,8 +84,10 @@ export async function runPlan(
 ): Promise<number> {
   const { outline, mayUndo } = plan
   const record: SetupRecord = { version: 2, hosts, outline, isHandedOver: false, mayUndo, undo: [] }
+  const mayTry = hasData(outline) && (session.flags.prove || !session.flags.yes)
+  const before = mayTry ? await answersBeforeSetup(pair[0], outline) : undefined
   await guarded(record, session, run => carryOutPlan(pair, plan, record, run))
-  return hasData(outline) ? conclude(pair, record, session) : concludeWithoutData(record, session)
+  return hasData(outline) ? conclude(pair, record, session, before) : concludeWithoutData(record, session)
 }
 
 async function concludeWithoutData({ outline }: SetupRecord, { flags, terminal }: SetupSession): Promise<number> {
@@ -140,7 +144,7 @@ async function finishEarlier(here: Machine, record: SetupRecord, session: SetupS
   return conclude([here, there], record, session)
 }
 
-async function conclude(pair: Pair, record: SetupRecord, session: SetupSession): Promise<number> {
+async function conclude(pair: Pair, record: SetupRecord, session: SetupSession, before?: Answers): Promise<number> {
   const { terminal } = session
   const { outline } = record
   const kept = outline.disk?.kept.filter(path => existsSync(path)) ?? []
@@ -154,7 +158,7 @@ async function conclude(pair: Pair, record: SetupRecord, session: SetupSession):
       : []),
   ]
   terminal.out(`\nThe pair runs.\n${notes.map(note => `${wrap(note, 96).join('\n')}\n`).join('')}`)
-  return prove(pair, record, session)
+  return prove(pair, record, session, before)
 }
 
 /** Offers the trial and the proofs for a pair with data that runs, and shows its status. */
@@ -162,6 +166,7 @@ export async function prove(
   pair: Pair,
   { hosts, outline }: Pick<SetupRecord, 'hosts' | 'outline'>,
   session: SetupSession,
+  before?: Answers,
 ): Promise<number> {
   const { flags, terminal } = session
   const [here, there] = pair
@@ -178,6 +183,7 @@ export async function prove(
     record,
     guarded: work => guarded(record, session, work),
     terminal,
+    before,
     isWanted: flags.prove === true,
     mayAsk: !flags.yes,
   })

@@ -52,7 +52,9 @@ export function filesFor(
     pace,
     hasNoData: storage === undefined,
     ...(services.words.some(isService) && { services: answers.hasNoData ? 'free of data' : 'may have data' }),
-    ...(compared.length > 0 && { compare: { resource: services.words.findLast(isService)!, paths: compared } }),
+    ...(compared.length > 0 && {
+      compare: { resource: services.words.findLast(isService) ?? address.word, paths: compared },
+    }),
   })
   const agentsIni = [texts.agentsIni, storage?.section].filter(Boolean).join('\n') || undefined
   return [

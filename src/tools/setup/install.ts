@@ -1,7 +1,9 @@
 /** Installs packages on a node with apt or dnf. */
+
 import { attempt, caught, Failure, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Installer } from '../../common/packages.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
@@ -10,7 +12,18 @@ import { hasState } from './record.ts'
 import { shell } from './shell.ts'
 import { printedLines, type Step, undoneBy, withArgs } from './steps.ts'
 
+/** Where the packages of an application come from. */
+export interface Origin {
+  /** The versions that another host has. apt prefers them, but downgrades nothing for them. */
+  readonly versions: ReadonlyMap<string, string>
+  /** They add repositories. Until they have run, nobody knows whether the packages can be had. */
+  readonly sources: readonly Step[]
+}
+
 export interface Wanted {
+  readonly origin?: Origin | undefined
+  /** No service is started or restarted. */
+  readonly isQuiet?: boolean
   /** The package of Tandem, unless the node has this version already. */
   readonly own: OwnPackage | undefined
   /** Names of packages from the repositories of the node. dnf also takes the path of a program. */
@@ -40,11 +53,14 @@ export async function installSteps({ remote, installer }: Machine, wanted: Wante
   const names = [...(own ? [`tandem ${own.version}`] : []), ...others]
   if (names.length === 0) return []
   const tool = tools[installer]
-  const all = await attempt(tool.check(remote, wanted, isDryRun))
+  const sources = wanted.origin?.sources ?? []
+  const all = sources.length > 0 ? [] : await attempt(tool.check(remote, wanted, isDryRun))
   if (all instanceof Failure)
     throw failure`${installer} cannot install ${listed(names)} on ${remote.name}:\n${all.message}\n${tool.advise(all.message, remote.name)}`
   const more = [...new Set(all)].filter(name => name !== 'tandem' && !others.includes(name)).sort()
+  const shown = names.length > 12 ? [...names.slice(0, 8), `${names.length - 8} more packages`] : names
   const remarks = [
+    ...(shown === names ? [] : [`those are ${listed(names.slice(8))}`]),
     ...(more.length > 0 ? [`that also installs or upgrades ${listed(more)}`] : []),
     ...(own?.lacksRepository
       ? [`apt on ${remote.name} knows no repository with Tandem, so it will get no updates; add yours there too`]
@@ -59,9 +75,10 @@ export async function installSteps({ remote, installer }: Machine, wanted: Wante
     if (failed) throw failed
   }
   return [
+    ...sources,
     {
       node: remote.name,
-      says: `install ${listed(names)} with ${installer}`,
+      says: `install ${listed(shown)} with ${installer}`,
       details: remarks.length === 0 ? undefined : `(${remarks.join('; ')})`,
       run,
       ...undoneBy(remote, () => removeAdded),
@@ -127,11 +144,14 @@ const tools: Readonly<Record<Installer, Tool>> = {
 /** The lists of a new machine are often empty or old. `mayUpdate` allows fetching them after a failure. */
 function apt(remote: Remote, wanted: Wanted, options: readonly string[], mayUpdate: boolean): Promise<string[]> {
   const exact = wanted.isExact ? ' --no-install-recommends' : ''
-  const install = `apt_get --no-remove --allow-downgrades${exact} install "$@"`
+  const install = `apt_get --no-remove --allow-downgrades${exact} \${pins:+-o Dir::Etc::Preferences="$pins"} install "$@"`
+  const pins = [...(wanted.origin?.versions ?? [])].map(([name, version]) => `${name}=${version}`)
+  const before = pins.length === 0 ? '' : `pin ${pins.map(shellWord).join(' ')}\n`
+  const quiet = wanted.isQuiet && options.length === 0 ? 'start_no_service\n' : ''
   const first = mayUpdate ? `${install} 2>/dev/null && exit; apt_get update >/dev/null 2>&1 || true` : ''
   // apt prints the unmet dependencies on stdout.
   const last = `said=$(${install} 2>&1) || { echo "$said" | grep -E '^E: |Depends: |^dpkg: ' | head -5 >&2; exit 1; }; printf '%s\\n' "$said"`
-  return withPackages(remote, wanted, 'apt', `${shell('lib-apt')}${first}\n${last}`, options)
+  return withPackages(remote, wanted, 'apt', `${shell('lib-apt')}${before}${quiet}${first}\n${last}`, options)
 }
 
 /** The packages that dpkg knows, each with its state, such as `installed` or `config-files`. */

@@ -1,5 +1,7 @@
 /** What the services need outside their data, by their own word: packages, files, folders, groups and locales. Gives them to the other machine. */
+
 import { allInOrder, failIf, failure } from '../../common/failure.ts'
+import { isOfHost } from '../../common/serviceFiles.ts'
 import { isPrintable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { planBoot } from './bootFolders.ts'
@@ -10,7 +12,7 @@ import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { missingOn, type Right } from './serviceSettings.ts'
 import { shell } from './shell.ts'
-import { patient, printedLines, type Step, script, valuesOf } from './steps.ts'
+import { patient, printedLines, rowsOf, type Step, script, valuesOf } from './steps.ts'
 import { accountsOf, type Survey } from './survey.ts'
 
 interface File {
@@ -33,11 +35,11 @@ export interface Paths {
 
 /** @param more folders that root names. */
 export async function surveyPaths({ remote }: Machine, survey: Survey, more: readonly string[]): Promise<Paths> {
-  const isOfHost = (path: string): boolean => /^\/(dev(?!\/shm\/)|proc|sys)(\/|$)/.test(path)
+  const isOfKernel = (path: string): boolean => /^\/(dev(?!\/shm\/)|proc|sys)(\/|$)/.test(path)
   const namedByRoot = new Set([...survey.ofRoot, ...more])
   const asked = (kind: string, paths: readonly string[]): string[] =>
     paths
-      .filter(path => path.startsWith('/') && !isOfHost(path) && isPrintable(path) && !path.includes('\t'))
+      .filter(path => path.startsWith('/') && !isOfKernel(path) && isPrintable(path) && !path.includes('\t'))
       .map(path => `${kind} ${namedByRoot.has(path) ? 'root' : 'service'} ${path}\n`)
   const { named, trees, folders, data } = survey
   const input = [
@@ -46,8 +48,7 @@ export async function surveyPaths({ remote }: Machine, survey: Survey, more: rea
     ...asked('folder', [...folders, ...data, ...more]),
   ].join('')
   const lines = input === '' ? [] : await printedLines(remote, shell('look-at-paths'), [], { ...patient, input })
-  const rows = (kind: string): string[][] =>
-    lines.flatMap(line => (line.startsWith(`${kind}\t`) ? [line.split('\t').slice(1)] : []))
+  const rows = (kind: string): string[][] => rowsOf(lines, kind)
   const [reals, packages] = ['real', 'package'].map(kind => new Map(rows(kind) as [string, string][]))
   const ofRoot = new Set(rows('root').flat())
   return {
@@ -90,10 +91,9 @@ export interface Needs {
 /** A larger file is no setting, key or extension. */
 const mostBytes = 30 * 2 ** 20
 /** Debian makes this certificate for each host. */
-const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
+export const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
 /** The links of the system, and what packages and the services themselves write. */
-const notCopied =
-  /^\/((s?bin|lib\w*|var\/(run|lock))$|(dev|run|tmp|var\/(tmp|log)|etc\/alternatives)\/|etc\/(passwd|group|shadow|hosts|hostname|localtime)$)/
+const notCopied = /^\/((s?bin|lib\w*|var\/(run|lock))$|(dev|run|tmp|var\/(tmp|log))\/)/
 
 /** The system obeys a file in these places by itself, whatever the service does. */
 const obeyed =
@@ -105,10 +105,10 @@ function isCopied({ path, isLink, from }: File): boolean {
   // The administrator may have replaced a folder of a package, or one for logs, by a link.
   if (isLink && /^\/var\/(lib|log|spool|cache)\/./.test(path)) return true
   const isOwn = from === undefined || path.startsWith('/etc/')
-  return isOwn && !notCopied.test(path) && !ofEachHost.test(path)
+  return isOwn && !notCopied.test(path) && !isOfHost(path)
 }
 
-const networkTypes = /^(nfs|cifs|smb|ceph|fuse)/
+export const networkTypes = /^(nfs|cifs|smb|ceph|fuse)/
 
 /** @param moving the folders that go to the replicated disk, or that each node has for its own data. */
 export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving: readonly string[]): Promise<Needs> {

@@ -15,6 +15,8 @@ export interface Used {
   readonly address: string
   /** A database that runs on both nodes, and whose replica lets root log transactions of its own. */
   readonly letsRootWrite: boolean
+  /** The jobs that `jobs.ts` looks after. */
+  readonly travelling: readonly string[]
 }
 
 const literal = (text: string): string => text.replace(/[.*+?^$(){}|[\]\\]/g, '\\$&')
@@ -44,31 +46,51 @@ export async function checkOpenFiles(
   return { node: name, says: `see that no other program uses ${listed(folders)}`, run: async () => void (await look()) }
 }
 
-/** Returns paragraphs for the plan. */
-export async function sayOtherUsers(
-  pair: Pair,
-  { units, programs, folders, address, letsRootWrite }: Used,
-): Promise<string[]> {
+interface ServiceUsers {
+  /** The units that start the service. */
+  readonly starters: readonly string[]
+  /** See find-service-users.sh. */
+  readonly jobs: readonly {
+    readonly user: string
+    readonly does: string
+    readonly place: string
+    readonly line?: number
+  }[]
+}
+
+export async function serviceUsers(
+  { remote }: Machine,
+  { units, programs, folders }: Pick<Used, 'units' | 'programs' | 'folders'>,
+): Promise<ServiceUsers> {
   const words = [...programs, ...[...units, ...folders].map(literal)]
   const pattern = `(^|[^[:alnum:]_.-])(${words.join('|')})([^[:alnum:]_-]|$)`
-  const found = await allInOrder(
-    pair.map(({ remote }) => printedLines(remote, shell('find-service-users'), [pattern, ...units], patient)),
-  )
-  const on = (key: string) => pair.flatMap(({ name }, at) => valuesOf(found[at]!, key).map(text => ({ name, text })))
-  const guard = `ip -o addr show to ${address} | grep -q . &&`
-  const jobs = on('job').map(({ name, text }) => {
-    const [user, does, ...place] = text.split(' ')
-    return {
-      name,
-      place: `${place.join(' ')} on ${name}`,
-      harms: letsRootWrite && user === 'root' && does === 'writes',
-    }
+  const lines = await printedLines(remote, shell('find-service-users'), [pattern, ...units], patient)
+  const jobs = valuesOf(lines, 'job').map(text => {
+    const [, user = '', does = '', place = '', line] = /^(\S+) (\S+) (.*?)(?::(\d+))?$/.exec(text) ?? []
+    return { user, does, place, ...(line !== undefined && { line: Number(line) }) }
   })
+  return { starters: valuesOf(lines, 'unit'), jobs }
+}
+
+/** Returns paragraphs for the plan. */
+export async function sayOtherUsers(pair: Pair, used: Used): Promise<string[]> {
+  const { folders, address, letsRootWrite, travelling } = used
+  const found = await allInOrder(pair.map(machine => serviceUsers(machine, used)))
+  const guard = `ip -o addr show to ${address} | grep -q . &&`
+  const jobs = pair.flatMap(({ name }, at) =>
+    found[at]!.jobs.filter(({ does, place }) => does !== 'asks' && !(at === 0 && travelling.includes(place))).map(
+      ({ user, does, place, line }) => ({
+        name,
+        place: `${line === undefined ? '' : `line ${line} of `}${place} on ${name}`,
+        harms: letsRootWrite && user === 'root' && does === 'writes',
+      }),
+    ),
+  )
   const harm = 'MariaDB logs FLUSH and ANALYZE as transactions even on a replica, unless they have the word LOCAL'
   const spoiler = jobs.find(({ name, harms }) => harms && name === pair[1].name)
   if (spoiler)
     throw failure`the job in ${spoiler.place} would spoil the replica, because ${harm}\nRemove that job, or write before its command: ${guard}`
-  const starters = on('unit').map(({ name, text }) => `${text} on ${name}`)
+  const starters = pair.flatMap(({ name }, at) => found[at]!.starters.map(unit => `${unit} on ${name}`))
   return [
     ...(starters.length === 0
       ? []

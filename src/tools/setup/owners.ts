@@ -1,5 +1,5 @@
 /** A disk stores owners as numbers, so the owners of the data need the same numbers on both machines. */
-import { allInOrder, Failure } from '../../common/failure.ts'
+import { allInOrder } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import type { DataFolders } from './folders.ts'
 import type { Machine } from './machine.ts'
@@ -20,8 +20,8 @@ async function lookUp({ remote }: Machine, table: Table, keys: readonly string[]
 }
 
 const terms = {
-  passwd: { kind: 'user', id: 'uid', renumber: 'usermod -u', chown: 'chown' },
-  group: { kind: 'group', id: 'gid', renumber: 'groupmod -g', chown: 'chgrp' },
+  passwd: { kind: 'user', id: 'uid' },
+  group: { kind: 'group', id: 'gid' },
 } as const
 
 /** Accounts from this number on belong to people, who are not created here. */
@@ -64,20 +64,6 @@ function sayClash([here, there]: Pair, table: Table, { own: [name, , number], na
   return `the ${kind} ${name} owns data, and has the ${id} ${number} on ${here.name}; but on ${there.name}, ${listed(facts)}`
 }
 
-function refusal(pair: Pair, table: Table, clash: Clash): Failure {
-  const { id, renumber, chown } = terms[table]
-  const { own, namesake, holder } = clash
-  const change = (name = '', from = '', to = ''): string =>
-    `  ${renumber} ${to} ${name} && find / -xdev -${id} ${from} -exec ${chown} -h ${to} {} +`
-  const lines = [
-    sayClash(pair, table, clash),
-    `After a take-over, the data would have another owner. Stop the services of these accounts on ${pair[1].name}, and type there${holder ? ', with a free number for NEW' : ''}:`,
-    ...(holder ? [change(holder[0], own[2], 'NEW')] : []),
-    ...(namesake ? [change(own[0], namesake[2], own[2])] : []),
-  ]
-  return new Failure(lines.join('\n'))
-}
-
 /** Each holder makes room first, because two accounts may have each other's numbers. A repeated plan chooses the same free numbers. */
 async function renumberSteps(pair: Pair, table: Table, clashes: readonly Clash[]): Promise<Step[]> {
   if (clashes.length === 0) return []
@@ -89,6 +75,7 @@ async function renumberSteps(pair: Pair, table: Table, clashes: readonly Clash[]
   const step = (name: string, number: string, why: string): Step => ({
     node,
     says: `give the ${kind} ${name} and its files the ${id} ${number}, ${why}`,
+    isNotable: true,
     run: () => script(remote, shell('renumber-account'), [table, name, number], endless),
   })
   const holders = clashes.flatMap(({ own, holder }) => {
@@ -103,7 +90,6 @@ async function renumberSteps(pair: Pair, table: Table, clashes: readonly Clash[]
   ]
 }
 
-/** For a machine that has no other work than that of a node, so that its accounts may get other numbers. */
 export interface Renumbering {
   /** The accounts of the services. Of those of people, only these are changed or created. */
   readonly users: readonly string[]
@@ -112,20 +98,19 @@ export interface Renumbering {
 
 /**
  * Returns the steps that give the other machine the owners of the data. They must run before packages are installed there, which
- * would choose numbers of their own. Without `renumbering`, an account with another number is a reason to refuse.
+ * would choose numbers of their own.
  */
 export async function ownersSteps(
   pair: Pair,
   { uids, gids }: Pick<DataFolders, 'uids' | 'gids'>,
-  renumbering?: Renumbering,
+  renumbering: Renumbering,
 ): Promise<Step[]> {
   const [here, there] = pair
   const isOurs = ([name = '', , number]: Entry): boolean =>
-    Number(number) < firstOrdinary || renumbering?.users.includes(name) === true
+    Number(number) < firstOrdinary || renumbering.users.includes(name)
   async function plan(table: Table, numbers: readonly string[]) {
     const { clashes, missing } = await compare(pair, table, numbers)
-    if (renumbering === undefined && clashes[0]) throw refusal(pair, table, clashes[0])
-    for (const clash of clashes) if (!isOurs(clash.own)) renumbering?.warn(sayClash(pair, table, clash))
+    for (const clash of clashes) if (!isOurs(clash.own)) renumbering.warn(sayClash(pair, table, clash))
     const ours = clashes.filter(({ own }) => isOurs(own))
     return { missing: missing.filter(isOurs), steps: await renumberSteps(pair, table, ours) }
   }

@@ -2,6 +2,8 @@
 
 import { randomBytes } from 'node:crypto'
 import { allInOrder, failIf } from '../../common/failure.ts'
+import { comparedIn, settingsOf } from '../../common/serviceFiles.ts'
+import { listed } from '../../common/words.ts'
 import { packagesOf } from '../../config/fencePrograms.ts'
 import type { SetupAnswers } from './answers.ts'
 import { planPins } from './boards.ts'
@@ -9,15 +11,21 @@ import { databaseResource } from './database.ts'
 import { type DataPlan, type DataTools, planData } from './dataPlan.ts'
 import { filesFor, mistakesIn } from './files.ts'
 import { hostsSteps } from './hosts.ts'
+import { aboutKey, keptIn, keysStep, makeRoomStep } from './keptFolders.ts'
 import type { Machine } from './machine.ts'
+import { surveyPaths } from './needs.ts'
 import { heartbeatNetworks, type Network, type Pair } from './networks.ts'
+import { findOnlyHere, type OnlyHere } from './onlyHere.ts'
 import { choosePace, type Known, planLease, wantsExactLease } from './pace.ts'
 import { gapBetween } from './pingNode.ts'
-import { planPlainServices } from './plainServices.ts'
+import type { PlacedAnswers } from './placeFolders.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
 import { whyNoHeartbeats } from './probes.ts'
 import { programsOn } from './programs.ts'
+import { recipesOf } from './recipes.ts'
 import type { Outline } from './record.ts'
+import { newEnding, planSecondNode, type SecondNode } from './secondNode.ts'
+import { checkNoPipes } from './serviceSettings.ts'
 import { handOverStep, isService } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
 import { filesStep, type NewFile, resultIfReached, type Step, type WhyNot } from './steps.ts'
@@ -39,6 +47,10 @@ export interface Plan {
   readonly aboutTimes: string
   /** Paragraphs for the end of the plan. */
   readonly about: readonly string[]
+  /** Paragraphs on the folders that follow the group. */
+  readonly aboutFolders: readonly string[]
+  readonly second: SecondNode
+  readonly onlyHere: OnlyHere
   readonly outline: Outline
   /** See `SetupRecord`. */
   readonly mayUndo: string | undefined
@@ -52,7 +64,7 @@ export interface PlanTools extends DataTools {
 const unprotected = ['HA163']
 
 /** `warn` is also called while the steps run. */
-export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFlags, tools: PlanTools): Promise<Plan> {
+export async function makePlan(pair: Pair, answers: PlacedAnswers, flags: PlanFlags, tools: PlanTools): Promise<Plan> {
   const [here, there] = pair
   const { witness, warn } = tools
   const { address, services, fencing, group } = answers
@@ -60,14 +72,16 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
   const link = witness && (await findWitnessLink(pair, found[0]!, witness))
   const links = link ? found.with(0, [found[0]![0], { ...found[0]![1], device: link.device }]) : found
   const data = answers.data && (await planData(pair, answers, answers.data, links, tools))
-  const plain = data ? undefined : await planPlainServices(pair, services.units, tools)
+  const second = data?.second ?? (await planWithoutData(pair, answers, tools))
+  const { kept } = answers
+  const compared = data ? [] : [...answers.compared, ...second.compared]
   const toWitness = link ? pair.map(machine => [machine, link.address] as const) : []
   const hostGapMs = await gapBetween([[here, links[0]![1].address], ...toWitness])
   const pace = await planPace(pair, { ...answers, nodes: pair, hostGapMs }, flags, warn)
   const storage = data && { ...data.storage, protection: { ...answers.data, witness: link } }
   const key = randomBytes(32)
-  const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage, plain?.compared)
-  const usual = await usualSteps(pair, answers, flags, filesNow, (data ?? plain)!.packages, data)
+  const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage, compared)
+  const usual = await usualSteps(pair, answers, flags, filesNow, second, data)
   const forWitness = (): NewFile[] => filesForWitness(pair, answers, links[0]!, key, storage!, link!, pace.now().pace)
   const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
   // With data, most warnings only say that the copy is not finished. The last status shows those that remain.
@@ -80,6 +94,7 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
       : checkStep(machine.remote, warn)
   const hasSwitches = fencing.devices.length > 0
   const pins = await planPins(pair, fencing.devices)
+  const keeping = kept.length === 0 ? [] : [makeRoomStep(there, kept, newEnding()), ...keysStep(pair)]
   // The machine that may serve clients already is this one, so each change reaches it last.
   const before = data
     ? [
@@ -90,9 +105,10 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
         ...usual.handOver[1]!,
         ...data.settings,
         ...usual.write,
+        ...keeping,
         ...data.prepare,
       ]
-    : [...usual.install, ...pace.steps, ...usual.write, ...usual.handOver[1]!, ...plain!.steps]
+    : [...usual.install, ...pace.steps, ...usual.write, ...usual.handOver[1]!, ...second.steps, ...keeping]
   // Without data the start can be undone too. The other node then stops first, or it would take over.
   const start = [
     ...pair.map(({ remote }) => startStep(remote)),
@@ -106,9 +122,29 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
     certificates: pins.shown,
     aboutTimes: pace.now().says,
     about: data?.about ?? (hasSwitches ? [] : aboutUnfenced(answers, there.name)),
+    aboutFolders: [
+      ...(data?.aboutDisk ?? []),
+      ...(kept.length === 0
+        ? []
+        : [`Each change of ${listed(kept)} follows by itself. ${aboutKey} To compare instead, add --deploy-to-both.`]),
+    ],
+    second,
+    onlyHere: await findOnlyHere(pair, answers.application, second.covered),
     outline: data?.outline ?? { group, address: address.address, units: [...services.units], hasSwitches },
     mayUndo: data?.mayUndo,
   }
+}
+
+async function planWithoutData(pair: Pair, answers: PlacedAnswers, tools: PlanTools): Promise<SecondNode> {
+  const { application, services, group, compared, hasNoData = false } = answers
+  const { survey } = application
+  const { units, words } = services
+  await checkNoPipes(pair[0], settingsOf(units.filter(unit => recipesOf([unit]).length > 0)))
+  const paths = await surveyPaths(pair[0], survey, [])
+  const scope = { group, units, moving: keptIn(words), leftOut: comparedIn(compared).leftOut, hasNoData }
+  const second = await planSecondNode(pair, { ...scope, application, survey, paths, ending: newEnding() }, tools)
+  for (const warning of [...survey.warnings, ...second.needs.warnings]) tools.warn(warning)
+  return second
 }
 
 const aboutUnfenced = ({ ping, hasNoData, services }: SetupAnswers, other: string): string[] => [
@@ -141,23 +177,23 @@ async function planPace(pair: Pair, answers: Known, flags: PlanFlags, warn: (tex
 /** The steps that each pair needs. `handOver` is in the order of the pair. */
 async function usualSteps(
   pair: Pair,
-  answers: SetupAnswers,
+  answers: PlacedAnswers,
   flags: PlanFlags,
   filesNow: () => NewFile[],
-  lacking: readonly string[],
+  second: SecondNode,
   data?: DataPlan,
 ) {
   const [here] = pair
   const { address, services, fencing } = answers
   // With data, the protection may rest on the file of DRBD, which a later step writes.
   failIf(mistakesIn(filesNow(), here.name, data ? [] : unprotected))
-  const programs = data?.programs ?? []
+  const programs = [...(data?.programs ?? []), ...(answers.kept.length > 0 ? (['rsync'] as const) : [])]
   const installs = await allInOrder(
     pair.map(async (machine, at) => {
-      const ofServices = [...services.packages[at]!, ...(machine === here ? [] : lacking)]
+      const ofServices = [...services.packages[at]!, ...(machine === here ? [] : second.packages)]
       const packages = [...new Set(ofServices), ...(await fencePackages(machine, fencing.devices))]
       // A recommended plugin that this host lacks would be a difference for good.
-      const isExact = machine !== here && (data?.packages.length ?? 0) > 0
+      const isExact = machine !== here && second.packages.length > 0
       return planInstall(
         here,
         machine,
@@ -165,6 +201,7 @@ async function usualSteps(
         [...programs, ...(isExact ? await programsOn(here) : [])],
         packages,
         isExact,
+        machine === here ? undefined : second.origin,
       )
     }),
   )

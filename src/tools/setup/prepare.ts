@@ -1,6 +1,6 @@
 /** Prepares a new machine for a cluster: checks that it fits, and plans the installation of Tandem. */
 import type { Command } from 'commander'
-import { installSteps, type Wanted } from './install.ts'
+import { installSteps, type Origin, type Wanted } from './install.ts'
 import { type Machine, whyNotFree, whyUnlike } from './machine.ts'
 import { findPackage } from './ownPackage.ts'
 import { installedAlone, missingPackages, type Program } from './programs.ts'
@@ -32,17 +32,18 @@ export async function planInstall(
   programs: readonly Program[],
   others: readonly string[] = [],
   isExact = false,
+  origin?: Origin,
 ): Promise<Step[]> {
   const isInstalled = flags.package === undefined && here.version !== '' && machine.version === here.version
   const own = isInstalled ? undefined : await findPackage(flags.package, here, machine)
-  const wanted = { own: own?.version === machine.version ? undefined : own, others, isExact }
+  const wanted = { own: own?.version === machine.version ? undefined : own, others, isExact, origin }
   return planPackages(machine, wanted, programs, flags.dryRun === true)
 }
 
 /** Returns the steps that give the machine what is wanted, and the `programs`. */
 export async function planPackages(
   machine: Machine,
-  { own, others, isExact = false }: Wanted,
+  { others, isExact = false, ...how }: Wanted,
   programs: readonly Program[],
   isDryRun: boolean,
 ): Promise<Step[]> {
@@ -52,7 +53,7 @@ export async function planPackages(
   const rest = names.filter(name => !alone.includes(name))
   const plan = (wanted: Wanted) => installSteps(machine, wanted, isDryRun)
   return [
-    ...(await plan({ own, others: rest, isExact })),
+    ...(await plan({ ...how, others: rest, isExact })),
     ...(await plan({ own: undefined, others: alone, isExact: true })),
   ]
 }

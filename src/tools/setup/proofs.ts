@@ -30,6 +30,7 @@ export interface Offer {
   /** Runs work that Ctrl-C must not cut short. */
   readonly guarded: <T>(work: (run: GuardedRun) => Promise<T>) => Promise<T>
   readonly terminal: Terminal
+  readonly before?: TestMove['before']
   /** The option `--prove`: yes to all offers. `--yes` alone moves nothing, and switches no machine off. */
   readonly isWanted: boolean
   /** With `--yes`, nothing is asked. */
@@ -79,7 +80,7 @@ export async function offerProofs(offer: Offer): Promise<Proven> {
 
 /** Lets the test clients write during the work, judges their writes, and removes all that they have needed. */
 function whileWriting(
-  { pair: [here, known], record, guarded }: Offer,
+  { pair: [here, known], record, guarded, before }: Offer,
   work: (trial: TestMove, run: GuardedRun) => Promise<void>,
 ): Promise<void> {
   const { address, group, units } = record.outline
@@ -100,7 +101,7 @@ function whileWriting(
       ),
     )
     const writers = unprepared === undefined ? clients.map(client => keepWriting(nodes, address, client, password)) : []
-    const trial: TestMove = { pair: [here, { ...known, remote }], record, survey, writers }
+    const trial: TestMove = { pair: [here, { ...known, remote }], record, survey, writers, before }
     // The writers must be ended, and their account removed, whatever has failed.
     const failures = [unprepared ?? (await caught(work(trial, run)))]
     const holder = await holderOf(here.remote, group)

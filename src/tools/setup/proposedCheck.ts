@@ -12,7 +12,8 @@ export async function proposedCheck(here: Machine, unit: string, isNew: boolean)
   const ports = listens.flatMap(one => /^(?:\*|0\.0\.0\.0|127\.0\.0\.1|\[::\]):(\d+)$/.exec(one)?.[1] ?? []).map(Number)
   // The system chooses the higher ports anew at each start.
   for (const port of ports.filter(one => one < 32_768).sort((a, b) => a - b)) {
-    if (isWeb && (await askService({ host: '127.0.0.1', port, path: '/' })) !== undefined)
+    // A port with TLS answers plain HTTP with an error, and would log that each time.
+    if (isWeb && port !== 443 && (await askService({ host: '127.0.0.1', port, path: '/' })) !== undefined)
       return `http://127.0.0.1${port === 80 ? '' : `:${port}`}/`
     if ((await askService({ host: '127.0.0.1', port })) !== undefined) return `tcp://127.0.0.1:${port}`
   }

@@ -49,7 +49,7 @@ const postgresql: Recipe = {
   isBinary: true,
   programs: 'psql|pg_(dump|dumpall|basebackup|ctl|ctlcluster|restore)|vacuumdb|reindexdb|pgbackrest|barman|wal-g',
   afterCopy: withoutLostAndFound,
-  note: 'pg_hba.conf decides which clients PostgreSQL lets in. Make each later change of its settings on both nodes.',
+  note: 'pg_hba.conf decides which clients PostgreSQL lets in. After each later change of its settings, type: tandem sync',
 }
 
 /** Also used for `--database`, where the data stay on the disk of each node. */
@@ -99,7 +99,18 @@ const webServer = (units: RegExp, script: 'ask-apache' | 'ask-nginx' | 'ask-hapr
     const [named, folders, trees, sites, ofRoot] = ['named', 'folder', 'tree', 'site', 'ofRoot'].map(key =>
       valuesOf(lines, key),
     )
-    return { named: named!, folders: [...folders!, ...sites!], trees: trees!, sites: sites!, ofRoot: ofRoot!, warnings }
+    const siteNames = valuesOf(lines, 'name')
+      .flatMap(line => line.split(/\s+/))
+      .filter(name => /^[a-z\d][a-z\d.-]*$/i.test(name))
+    return {
+      siteNames,
+      named: named!,
+      folders: [...folders!, ...sites!],
+      trees: trees!,
+      sites: sites!,
+      ofRoot: ofRoot!,
+      warnings,
+    }
   },
 })
 
@@ -197,6 +208,17 @@ const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, ...webServers, 
 export const recipesOf = (units: readonly string[]): Recipe[] =>
   recipes.filter(recipe => units.some(unit => recipe.units.test(unit)))
 
+/** A recipe asks the services with these settings, which is more exact than their text. */
+export const askedByRecipe =
+  /^\/etc\/(nginx|apache2|httpd|haproxy|postgresql|mysql|my\.cnf|nagios|nfs|exports|nullmailer)/
+
+/** It finds their data too. */
+export const isOfRecipe = (path: string): boolean =>
+  /^\/var\/\w+\/(mysql|mariadb|postgresql|pgsql|nagios|nfs|nullmailer)/.test(path)
+
+/** Whether a recipe finds the data of this unit. */
+export const knowsItsData = (unit: string): boolean => recipesOf([unit]).some(recipe => !webServers.includes(recipe))
+
 /**
  * Asks systemd and each service that has a recipe. Returns all that they say.
  * @param addresses where a database must listen, besides where it does now.
@@ -222,7 +244,7 @@ export async function surveyServices(
   return joinSurveys(parts)
 }
 
-/** Without a disk, only web servers are asked: their answers need no running service, and name no data that must move. */
+/** Asks systemd and the web servers. Their answers need no running service, and no login. */
 export async function surveySites(machine: Machine, units: readonly string[]): Promise<Survey> {
   const asked = recipesOf(units).filter(recipe => webServers.includes(recipe))
   return joinSurveys(

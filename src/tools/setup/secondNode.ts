@@ -1,15 +1,25 @@
-/** What `tandem setup` and `tandem node replace` both plan for a machine that is to run the services of another one. */
-import { settingsOf } from '../../common/serviceFiles.ts'
-import { isWithin } from './folders.ts'
+/** Gives another machine an application: its packages, accounts, settings, folders and jobs. Setup, sync, node add and node replace plan with this. */
+import { mostBytes, mostEntries } from '../../agents/keep/scan.ts'
+import { isOlder, settingsOf } from '../../common/serviceFiles.ts'
+import { listed } from '../../common/words.ts'
+import { megabytes } from '../../system/progress.ts'
+import { planAccounts } from './accounts.ts'
+import type { Application, OwnFolder } from './application.ts'
+import { isWithin, outermost } from './folders.ts'
+import type { Origin } from './install.ts'
+import { planJobs } from './jobs.ts'
 import type { Machine } from './machine.ts'
-import type { Needs } from './needs.ts'
+import { findNeeds, type Needs, type Paths } from './needs.ts'
 import type { Pair } from './networks.ts'
+import { installationOn } from './packageGraph.ts'
+import { planOrigin } from './packageOrigin.ts'
 import type { Ask } from './questions.ts'
 import type { Recipe } from './recipes.ts'
-import { copySettingsSteps } from './serviceSettings.ts'
+import { changedSinceAlike, planCopy } from './serviceSettings.ts'
 import { shell } from './shell.ts'
 import { printedLines, type Step } from './steps.ts'
 import { accountsOf, type Survey } from './survey.ts'
+import { compareVersions } from './versions.ts'
 
 /** What is moved aside gets this ending. */
 export const newEnding = (): string => `.before-tandem-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
@@ -23,57 +33,127 @@ export interface SettingsTools {
   readonly warn: (text: string) => void
   /** The option `--copy-config`. */
   readonly copyConfig?: string | undefined
+  readonly isDryRun?: boolean | undefined
 }
 
-interface Surveyed {
+export interface Surveyed {
+  readonly application: Application
+  /** That of the application, with what recipes have added. */
   readonly survey: Survey
-  readonly needs: Needs
+  readonly paths: Paths
+  readonly group: string
   readonly units: readonly string[]
-  /** The folders on the replicated disk. */
+  /** The folders on the replicated disk, and the kept ones. */
   readonly moving: readonly string[]
+  /** The folders in which each node has its own copy of a database. */
+  readonly ownData?: readonly string[]
+  readonly leftOut: readonly string[]
+  readonly hasNoData: boolean
   readonly ending: string
+  /** For a node of a running pair. Its own settings of a database stay. `careful`: so does what was changed only there. */
+  readonly update?: 'careful' | 'overwrite' | undefined
 }
 
-export interface SettingsPlan {
+export interface SecondNode {
+  /** Those that it lacks, or has in an older version. */
+  readonly packages: readonly string[]
+  readonly origin: Origin
+  /** Why a version that it has could not take the data. */
+  readonly conflicts: readonly string[]
   /** After the packages. */
   readonly steps: readonly Step[]
-  readonly isCopied: boolean
-  /** The files besides the usual settings of the units. */
-  readonly further: readonly string[]
-  /** See `Needs`. */
-  readonly reported: Needs['reported']
+  /** Whether these steps change anything. */
+  readonly changes: boolean
+  /** The files and folders that they replace or add. */
+  readonly copied: readonly string[]
+  /** The files in those that differ. */
+  readonly differing: readonly string[]
+  /** What was changed only there, and stays. */
+  readonly held: readonly string[]
+  readonly accounts: readonly string[]
+  /** All files and folders that it has like this host afterwards. */
+  readonly covered: readonly string[]
+  /** For `compare` in agents.ini: the files that only a recipe finds, or that an account has chosen. */
+  readonly compared: readonly string[]
+  readonly needs: Needs
 }
 
-/** Gives the other machine all that the services need outside their data and packages. */
-export async function planSettings(
-  pair: Pair,
-  { survey, needs, units, moving, ending }: Surveyed,
-  tools: SettingsTools,
-): Promise<SettingsPlan> {
-  // Settings in the moving folders go to the disk, so they need no copy.
-  const usual = settingsOf(units).filter(
-    path => !moving.some(folder => isWithin(path, folder) || isWithin(folder, path)),
+const isSmall = ({ files, bytes }: OwnFolder): boolean => files <= mostEntries && bytes <= mostBytes
+
+/** The folders that the nodes compare, and that a copy makes equal. What a service writes counts too, if nothing else replicates it. */
+export const copiedFolders = ({ folders }: Application, hasNoData: boolean): OwnFolder[] =>
+  folders.filter(one => isSmall(one) && one.byRoot && !one.isOpen && (one.isDeployed || one.isCode || !hasNoData))
+
+export async function planSecondNode(pair: Pair, surveyed: Surveyed, tools: SettingsTools): Promise<SecondNode> {
+  const [, there] = pair
+  const { application, survey, paths, group, units, moving, ownData = [], leftOut, ending, update } = surveyed
+  const needs = await findNeeds(pair, survey, paths, [...moving, ...ownData, ...leftOut, ...(update ? ['/run'] : [])])
+  const versions = await compareVersions(pair, units, needs.packages)
+  const theirs = application.packages.length === 0 ? undefined : (await installationOn(there)).packages
+  const lacks = (name: string): boolean => {
+    const [own, other] = [application.versions.get(name)!, theirs!.get(name)?.version]
+    return other === undefined || isOlder(other, own)
+  }
+  const lacking = [...new Set([...application.packages.filter(lacks), ...versions.missing])].filter(
+    name => !leftOut.includes(name),
   )
-  const further = needs.files.filter(file => !usual.some(path => isWithin(file, path)))
-  const copy = await copySettingsSteps(pair, [...usual, ...further], {
+  const { packages, origin } = await planOrigin(pair, lacking, application.versions, { ...tools, ending })
+
+  const stays = (path: string): boolean => ![...moving, ...ownData, ...leftOut].some(folder => isWithin(path, folder))
+  for (const { path, files, bytes } of application.folders.filter(one => stays(one.path) && !isSmall(one)))
+    tools.warn(
+      `${path} is neither copied nor compared, because it has ${files} files with ${megabytes(bytes)}. Put it on a disk, or keep it equal on ${there.name} yourself`,
+    )
+  const jobs = await planJobs(pair, application.jobs, group, ending)
+  const folders = copiedFolders(application, surveyed.hasNoData).map(({ path }) => path)
+  const usual = outermost([...settingsOf(units), ...application.settings, ...folders, ...jobs.files]).filter(stays)
+  const further = needs.files.filter(file => stays(file) && !usual.some(path => isWithin(file, path)))
+  const copy = await planCopy(pair, [...usual, ...further], {
     ...tools,
     given: tools.copyConfig,
     ending,
     accounts: accountsOf(survey),
     reported: new Map([...needs.reported].filter(([path]) => further.includes(path))),
+    leftOut: [...moving, ...leftOut].filter(path => path.startsWith('/')),
+    replicates: ownData.length > 0,
+    changing: jobs.files,
+    update,
   })
-  const isCopied = copy.length > 0
+  const hasNewPassword =
+    update === 'careful' && application.checksPasswords && (await changedSinceAlike(there, ['/etc/shadow'])).length > 0
+  const replaces = update !== undefined && !hasNewPassword
+  const accounts = await planAccounts(pair, application.accounts, application.checksPasswords, replaces)
+  const passwords = accounts.otherPasswords
+  if (update === undefined && passwords.length > 0)
+    tools.warn(
+      `${listed(passwords)} would need another password on ${there.name}; to make it equal, type later: tandem sync --overwrite`,
+    )
+  const isCopied = copy.steps.length > 0
+  const steps = [
+    ...accounts.steps,
+    ...needs.steps,
+    ...(isCopied ? [...jobs.guards, ...copy.steps, ...needs.check] : []),
+    ...jobs.timers,
+  ]
   return {
-    steps: [...needs.steps, ...copy, ...(isCopied ? needs.check : []), ...needs.sameData],
-    isCopied,
-    further,
-    reported: needs.reported,
+    packages: [...packages, ...needs.locales],
+    origin,
+    conflicts: versions.conflicts,
+    steps: [...steps, ...needs.sameData],
+    changes: steps.length > 0,
+    copied: copy.copied,
+    differing: copy.differing,
+    held: [...copy.held, ...(update ? passwords.map(name => `the password of ${name}`) : [])],
+    accounts: accounts.missing,
+    covered: [...usual, ...further, ...moving, ...ownData, ...leftOut],
+    compared: comparable(further, needs, survey),
+    needs,
   }
 }
 
 /** Blanks separate the paths of `compare`. The many files of a server that is in no package would make the line unreadable. */
-export function comparable({ further: paths, reported }: SettingsPlan, { named, sites }: Survey): readonly string[] {
+function comparable(paths: readonly string[], { reported }: Needs, { named }: Survey): readonly string[] {
   const plain = paths.filter(path => /^[\w./+@-]+$/.test(path))
-  const isMain = (path: string): boolean => path.startsWith('/etc/') || [...named, ...sites].includes(path)
+  const isMain = (path: string): boolean => path.startsWith('/etc/') || named.includes(path)
   return (plain.length > 20 ? plain.filter(isMain) : plain).map(path => (reported.has(path) ? `?${path}` : path))
 }

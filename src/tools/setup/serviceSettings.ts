@@ -1,6 +1,7 @@
 /** The settings of the services: compares them between the machines, copies them, and changes them as a recipe says. */
-import { allInOrder, Failure, failure, reworded } from '../../common/failure.ts'
-import { fileOfEachHost } from '../../common/serviceFiles.ts'
+import { allInOrder, attempt, Failure, failure, reworded } from '../../common/failure.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { alikeName, fileOfEachHost, isLeftOver, ofEachServer } from '../../common/serviceFiles.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { failureOf } from '../../remote/remote.ts'
@@ -8,7 +9,7 @@ import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { type Ask, matching } from './questions.ts'
 import { shell, withTrust } from './shell.ts'
-import { isTrue, patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
+import { endless, isTrue, patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)
 
@@ -33,25 +34,70 @@ export interface CopyWishes {
   readonly reported: ReadonlyMap<string, Right>
   readonly ask: Ask
   readonly warn: (text: string) => void
+  /** Paths in the copied folders that each machine has for itself. */
+  readonly leftOut?: readonly string[]
+  /** Each machine has a database server of its own. */
+  readonly replicates?: boolean
+  /** Files that an earlier step will write. */
+  readonly changing?: readonly string[]
+  /** See `Surveyed`. */
+  readonly update?: 'careful' | 'overwrite' | undefined
 }
 
-/** Returns the step that gives the other machine these settings, or none if they are equal or unwanted. */
-export async function copySettingsSteps(pair: Pair, paths: readonly string[], wishes: CopyWishes): Promise<Step[]> {
-  const { given, ask, warn } = wishes
+export interface CopyPlan {
+  /** None if the settings are equal or unwanted. */
+  readonly steps: readonly Step[]
+  /** Those of the paths that are copied, and the files in them that differ. */
+  readonly copied: readonly string[]
+  readonly differing: readonly string[]
+  /** Files that were changed only on the other machine. The paths that contain them are not copied. */
+  readonly held: readonly string[]
+}
+
+/** Its time is the last one at which this node was known to be like the others. */
+export const alikePath = `${usualFolders.stateDir}/${alikeName}`
+
+export const changedSinceAlike = ({ remote }: Machine, paths: readonly string[]): Promise<string[]> =>
+  printedLines(remote, shell('changed-since-alike'), [alikePath, ...paths], endless)
+
+/** Plans to give the other machine these files and folders. */
+export async function planCopy(pair: Pair, paths: readonly string[], wishes: CopyWishes): Promise<CopyPlan> {
+  const { given, ask, warn, changing = [], update } = wishes
   const [here, there] = pair
+  if (paths.length === 0) return { steps: [], copied: [], differing: [], held: [] }
+  const named = [fileOfEachHost, ...(wishes.leftOut ?? [])]
   const list = ({ remote }: Machine) =>
-    printedLines(remote, shell('list-settings'), [fileOfEachHost, ...paths], patient)
+    printedLines(remote, shell('list-settings'), [named.join('\n'), ...paths], endless)
   // A small RHEL gets tar only with the package of Tandem. Until then, all counts as different.
   const hasTar = await isTrue(there.remote, 'command -v tar')
   const [own, theirs] = await allInOrder([list(here), hasTar ? list(there) : Promise.resolve<string[]>([])])
-  const onlyIn = (lines: readonly string[], others: ReadonlySet<string>) => lines.filter(line => !others.has(line))
-  const differing = [...new Set([...onlyIn(own, new Set(theirs)), ...onlyIn(theirs, new Set(own))].map(pathIn))]
-  const copied = paths.filter(path => differing.some(isBelow(path)) && own.map(pathIn).some(isBelow(path)))
-  if (copied.length === 0) return []
-  const differ = `these settings of ${here.name} differ on ${there.name}, or are missing there: ${some(differing.sort())}`
+  const lines = [...new Set(own).symmetricDifference(new Set(theirs))]
+  // Two servers of a database must differ in these files.
+  const ofServer = lines
+    .filter(line => line.startsWith('own ') || (wishes.replicates && ofEachServer.test(line)))
+    .map(pathIn)
+  const isOnBoth = (path: string): boolean => [own, theirs].every(all => all.some(line => pathIn(line) === path))
+  const ofEach = update ? [...new Set(ofServer)].filter(isOnBoth) : []
+  for (const path of ofEach.filter(one => !ofEachServer.test(one)))
+    warn(
+      `${path} is not copied, because it has values that each server needs for itself. Make other changes of it on both nodes`,
+    )
+  const changed = [...new Set([...lines.map(pathIn), ...changing])].filter(
+    path => !isLeftOver(path) && !ofEach.includes(path),
+  )
+  const present = [...new Set([...own.map(pathIn), ...changing])]
+  const unequal = paths.filter(path => changed.some(isBelow(path)) && present.some(isBelow(path)))
+  const newer = new Set(update === 'careful' && unequal.length > 0 ? await changedSinceAlike(there, unequal) : [])
+  const onlyThere = paths.filter(path => update && changed.some(isBelow(path)) && !unequal.includes(path))
+  const held = [...changed.filter(path => newer.has(path)), ...(update === 'careful' ? onlyThere : [])].sort()
+  const aside = update === 'overwrite' && onlyThere.length > 0 ? [asideStep(there, onlyThere, wishes.ending)] : []
+  const copied = unequal.filter(path => !held.some(isBelow(path)))
+  const differing = changed.filter(file => copied.some(path => isBelow(path)(file))).sort()
+  if (copied.length === 0) return { steps: aside, copied, differing, held }
+  const differ = `these settings of ${here.name} differ on ${there.name}, or are missing there: ${some(differing)}`
   const answer = await ask({
     about: `After a take-over, the service runs with the settings of ${there.name}. But ${differ}`,
-    text: `Copy ${listed(copied)} to ${there.name}`,
+    text: `Copy ${some(copied)} to ${there.name}`,
     option: '--copy-config yes',
     given,
     usual: 'yes',
@@ -59,23 +105,40 @@ export async function copySettingsSteps(pair: Pair, paths: readonly string[], wi
   })
   if (/^n/i.test(answer)) {
     warn(differ)
-    return []
+    return { steps: [], copied: [], differing: [], held }
   }
-  for (const file of await filesWithOwnAddress(here, copied))
+  const leftOut = [...named, ...ofEach].join('\n')
+  const settings = copied.filter(path => path.startsWith('/etc/'))
+  for (const file of (await filesWithOwnAddress(here, settings, leftOut)).filter(file => differing.includes(file)))
     warn(`${file} names an address of ${here.name}; see that the service can start with its copy on ${there.name}`)
-  return [copyStep(pair, copied, wishes)]
+  return { steps: [copyStep(pair, copied, leftOut, wishes), ...aside], copied, differing, held }
 }
 
-async function filesWithOwnAddress({ remote, interfaces }: Machine, paths: readonly string[]): Promise<string[]> {
+const asideStep = ({ remote, name }: Machine, paths: readonly string[], ending: string): Step => ({
+  node: name,
+  says: `give ${listed(paths)} the ending ${ending}, because only this node has that`,
+  run: () =>
+    script(remote, withTrust(`end=$1; shift; for path; do rename "$path" '' "$end"; done; systemctl daemon-reload`), [
+      ending,
+      ...paths,
+    ]),
+})
+
+async function filesWithOwnAddress(
+  { remote, interfaces }: Machine,
+  paths: readonly string[],
+  leftOut: string,
+): Promise<string[]> {
   const addresses = interfaces.filter(({ device }) => device !== 'lo').flatMap(one => one.addresses)
   const input = addresses.map(({ address }) => `${address}\n`).join('')
-  const files = await printedLines(remote, shell('search-settings'), [fileOfEachHost, ...paths], { ...patient, input })
+  const files = await printedLines(remote, shell('search-settings'), [leftOut, ...paths], { ...patient, input })
   return files.map(pathIn)
 }
 
 function copyStep(
   [here, there]: Pair,
   paths: readonly string[],
+  leftOut: string,
   { ending, accounts, reported, warn }: CopyWishes,
 ): Step {
   let added: readonly string[] = []
@@ -83,17 +146,18 @@ function copyStep(
     node: there.name,
     says: `copy ${listed(paths)} from ${here.name}; keep what is there, with the ending ${ending}`,
     async run() {
-      const packed = await here.remote.run(
-        ['sh', '-ec', shell('pack-settings'), 'sh', fileOfEachHost, ...paths],
-        patient,
-      )
-      if (packed.code !== 0) throw new Failure(clean(failureOf(packed)))
       added = await missingOn(there, paths)
-      const args = [ending, accounts.join(' '), ...paths.flatMap(path => [path, reported.get(path) ?? 'all'])]
-      const lines = await printedLines(there.remote, shell('unpack-settings'), args, {
-        ...patient,
-        input: packed.stdout,
-      })
+      const args = [ending, accounts.join(' '), leftOut, ...paths.flatMap(path => [path, reported.get(path) ?? 'all'])]
+      const packing = here.remote.stream!(['sh', '-ec', shell('pack-settings'), 'sh', leftOut, ...paths])
+      packing.stdin.end()
+      const lines = await attempt(
+        printedLines(there.remote, shell('unpack-settings'), args, { ...endless, input: packing.stdout }),
+      )
+      if (lines instanceof Failure) packing.stop()
+      const { code, stderr } = await packing.ended
+      const isCause = code !== 0 && stderr !== '' && !stderr.includes('Broken pipe')
+      if (isCause) throw new Failure(clean(failureOf({ code, stderr, stdout: '' })))
+      if (lines instanceof Failure) throw lines
       const made = [...new Set(valuesOf(lines, 'made'))]
       if (made.length > 0)
         warn(

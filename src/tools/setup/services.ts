@@ -68,14 +68,15 @@ export function unitOfWord(word: string, { units, scripts }: Installed, { instal
   return unit?.replace(/\.service$/, '')
 }
 
-/** Reads the names of services, or `none`. Throws if a machine lacks one and its package is unknown. */
+/** Reads the names of services, or `none`. Throws if this host lacks one and its package is unknown. */
 export function readServices(text: string, pair: Pair, installed: readonly Installed[]): Services {
   const words = text.split(/[\s,]+/).filter(word => word !== '' && word !== 'none')
   const units = words.flatMap(word => unitOfWord(word, installed[0]!, pair[0]) ?? [])
   const lacking = installed.map(has => units.filter(unit => !has.units.has(unit.replace(/@.*/, '@'))))
-  const packages = lacking.map((some, at) => some.map(unit => packageOfService(pair[at]!.installer, unit)))
-  const unknown = lacking.flat()[packages.flat().indexOf(undefined)]
-  if (unknown === undefined) return { words, units, packages: packages as string[][] }
+  const packages = lacking.map((some, at) => some.flatMap(unit => packageOfService(pair[at]!.installer, unit) ?? []))
+  // The other machine gets any unit of this host, by the survey.
+  const unknown = lacking[0]!.find(unit => packageOfService(pair[0].installer, unit) === undefined)
+  if (unknown === undefined) return { words, units, packages }
   const where = listed(pair.filter((_, at) => lacking[at]!.includes(unknown)).map(({ name }) => name))
   const isNowhere = lacking.every(some => some.includes(unknown))
   const { installer } = pair[0]

@@ -16,6 +16,7 @@ import type { PlanFlags } from './plan.ts'
 export interface SetupFlags extends RemoteFlags, AnswerFlags, PlanFlags {
   readonly color: boolean
   readonly undo?: boolean
+  readonly verbose?: boolean
 }
 
 export interface SetupSession {

@@ -5,20 +5,22 @@ import { attempt, Failure, failIf, failure, onFailure, reworded } from '../../co
 import { usualFolders } from '../../common/folders.ts'
 import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
-import type { ProgressBar } from '../../system/progress.ts'
 import { failOn, type Terminal, wrap } from '../../system/terminal.ts'
 import { collectAnswers } from './answers.ts'
 import { lastSteps, startSteps } from './carryOutPlan.ts'
 import { wantsDisk } from './dataAnswers.ts'
 import { goOn, installServiceHere, prove, runPlan } from './dialogue.ts'
+import { isWithin } from './folders.ts'
 import { inspect, type Machine, whyNotFree } from './machine.ts'
 import { type Pair, sayNoNetwork, sharedNetworks } from './networks.ts'
-import { makePlan, type Plan } from './plan.ts'
+import { placeFolders, wordsOf } from './placeFolders.ts'
+import { makePlan } from './plan.ts'
+import { renderPlan } from './planText.ts'
 import { whyUnfit } from './prepare.ts'
 import { asker } from './questions.ts'
 import { claimHost, hasData, readRecord } from './record.ts'
 import { barOn, openLogins, refuseOn, type SetupFlags, type SetupSession, showStatus } from './session.ts'
-import { readTexts, renderFiles, renderSteps } from './steps.ts'
+import { printedLines, readTexts } from './steps.ts'
 import { outlineOf } from './trial.ts'
 import { asWitness } from './witnessHost.ts'
 
@@ -84,15 +86,21 @@ async function makePair(pair: Pair, session: SetupSession): Promise<number> {
     ask: asker(terminal, flags.yes === true),
     bar: barOn(terminal),
     copyConfig: flags.copyConfig,
+    isDryRun: flags.dryRun,
     trial: flags.prove ? 'ordered' : flags.yes ? 'none' : 'offered',
   } as const
-  const plan = await attempt(makePlan(pair, answers, flags, tools))
+  const plan = await attempt(
+    placeFolders(pair, answers, flags, warn).then(placed => makePlan(pair, placed, flags, tools)),
+  )
   const giveUp = (why: string): number =>
     answers === given
       ? refuseOn(terminal)(why)
       : failOn(terminal)(exit.refused, `${why}\nOnly the packages were installed.`)
   if (plan instanceof Failure) return giveUp(plan.message)
-  terminal.out(renderPlan(pair, plan, tools.bar))
+  const later = hasData(plan.outline)
+    ? [...startSteps(pair, plan.outline), ...lastSteps(pair, plan.outline, tools.bar)]
+    : []
+  terminal.out(renderPlan(pair, plan, later, flags.verbose === true))
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
     return exit.done
@@ -104,18 +112,6 @@ async function makePair(pair: Pair, session: SetupSession): Promise<number> {
     ...(witness ? [{ name: witness.name, target: given.data!.witness! }] : []),
   ]
   return changing(runPlan(pair, plan, hosts, session), terminal)
-}
-
-function renderPlan(
-  pair: Pair,
-  { files, before, stopped, certificates, aboutTimes, about, outline }: Plan,
-  bar: ProgressBar,
-): string {
-  const paragraph = (text: string): string => `${wrap(text, 96).join('\n')}\n\n`
-  const later = hasData(outline) ? [...startSteps(pair, outline), ...lastSteps(pair, outline, bar)] : []
-  const brokenOff = 'If a power cut or a lost connection breaks this command off, type it again. No data are lost.'
-  const end = [...about, ...(hasData(outline) ? [brokenOff] : [])].map(paragraph).join('')
-  return `\n${renderFiles(files)}\n${certificates}${paragraph(aboutTimes)}${renderSteps([...before, ...stopped, ...later])}\n${end}`
 }
 
 /** This host is in a cluster with the other machine already. Only `--prove` does something; otherwise the command says what to type. */
@@ -130,12 +126,18 @@ async function again(pair: Pair, session: SetupSession): Promise<number> {
   if (here.configuration !== there.configuration)
     throw failure`${already}, but their files differ\nOn the node with the right files, type: tandem push`
   const present = here.configuration.replace(/#.*/g, '').split(/[\s/=]+|::/)
-  const ofData = [flags.mount, wantsDisk(flags) ? 'drbddisk' : undefined, flags.database ? 'mysqlrole' : undefined]
+  const ofData = [
+    ...(flags.keep ?? []),
+    wantsDisk(flags) ? 'drbddisk' : undefined,
+    flags.database ? 'mysqlrole' : undefined,
+  ]
   const given = [flags.address, flags.ping, flags.name, ...flags.service, ...flags.interface, ...flags.fence, ...ofData]
   const other =
     given
       .flatMap(text => text?.split(/[\s,/=]+|::/) ?? [])
-      .find(word => !['', 'none'].includes(word) && !present.includes(word)) ?? (await missingWish(here, flags))
+      .find(word => !['', 'none'].includes(word) && !present.includes(word)) ??
+    (await folderApart(here, flags)) ??
+    (await missingWish(here, flags))
   if (other !== undefined)
     throw failure`${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`
   const idle = pair.find(({ managers }) => !managers.includes('tandemd'))
@@ -149,15 +151,26 @@ async function again(pair: Pair, session: SetupSession): Promise<number> {
   return showStatus(flags, terminal)
 }
 
-/** What `--check` or `--data` asks for, if the files lack it. */
-async function missingWish(
+/** A folder of `--mount` that is neither a mount point of haresources nor a link into one. */
+async function folderApart(
   { remote, configuration }: Machine,
-  { check = 'none', data }: SetupFlags,
+  { mount = [] }: SetupFlags,
 ): Promise<string | undefined> {
+  const real = mount.length === 0 ? [] : await printedLines(remote, 'realpath -m -- "$@"', mount)
+  const disks = [...configuration.matchAll(/Filesystem::\S+?::(\/[^\s:]+)/g)].map(([, folder]) => folder!)
+  return mount.find((_, at) => !disks.some(folder => isWithin(real[at]!, folder)))
+}
+
+/** What `--check`, `--data`, `--with` or `--without` asks for, if the files lack it. */
+async function missingWish({ remote, configuration }: Machine, flags: SetupFlags): Promise<string | undefined> {
+  const { check = 'none', data } = flags
   // With the shortest times, the word is not written.
   const isDeclared = /\sdata=none\s/.test(configuration) || /^deadtime 1\s/m.test(configuration)
   if (data !== undefined && /^n/i.test(data) && !isDeclared) return 'data=none'
-  if (check === 'none') return undefined
+  const words = wordsOf(flags)
+  if (check === 'none' && words.length === 0) return undefined
   const [agentsIni] = await readTexts(remote, [`${usualFolders.configDir}/agents.ini`])
-  return agentsIni?.includes(check) ? undefined : `check = ${check}`
+  const lacking = words.find(word => !agentsIni?.split(/\s+/).includes(word))
+  if (lacking !== undefined) return `compare = ${lacking}`
+  return check === 'none' || agentsIni?.includes(check) ? undefined : `check = ${check}`
 }

@@ -40,6 +40,8 @@ export interface Step {
   readonly undo?: Undo | undefined
   /** It destroys data that the user has given up. No undo brings them back. */
   readonly erases?: boolean
+  /** A short plan names it too, because it changes more than the administrator would expect. */
+  readonly isNotable?: boolean
 }
 
 /** For a step that starts or stops a service. */
@@ -106,6 +108,10 @@ export const isTrue: Script<boolean> = async (...call) => {
 /** The values of the lines `KEY VALUE` with this key. */
 export const valuesOf = (lines: readonly string[], key: string): string[] =>
   lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []))
+
+/** The further fields of the lines that begin with this key. Tabs separate them. */
+export const rowsOf = (lines: readonly string[], key: string): string[][] =>
+  lines.flatMap(line => (line.startsWith(`${key}\t`) ? [line.split('\t').slice(1)] : []))
 
 /** Calls `tick` each second, until the work has ended or `tick` returns false. The failure of the work is left to the caller. */
 export async function whileWorking(work: Promise<void>, tick: () => Promise<boolean>): Promise<void> {

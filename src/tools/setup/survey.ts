@@ -60,6 +60,8 @@ export interface Survey {
   readonly served: readonly string[]
   /** The folders from which a web server takes its pages. */
   readonly sites: readonly string[]
+  /** The host names of those sites. */
+  readonly siteNames: readonly string[]
   /** The files and folders that its settings name: further settings, keys, programs, and places for logs and sockets. */
   readonly named: readonly string[]
   /**
@@ -113,6 +115,7 @@ const nothing: Survey = {
     data: [],
     served: [],
     sites: [],
+    siteNames: [],
     named: [],
     ofRoot: [],
     folders: [],

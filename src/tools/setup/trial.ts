@@ -14,12 +14,13 @@ import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isServing } from '../../views/groupStates.ts'
 import type { GuardedRun } from './carryOutPlan.ts'
+import { type Answers, clientOf, publicPorts } from './clients.ts'
 import { isDatabase, serverUnit, usualServer } from './database.ts'
 import { handlerTrialSteps } from './handlerTrial.ts'
 import type { Machine } from './machine.ts'
 import { askServer } from './mariadb.ts'
 import type { Pair } from './networks.ts'
-import { surveyServices } from './recipes.ts'
+import { surveyServices, surveySites } from './recipes.ts'
 import type { Outline, SetupRecord } from './record.ts'
 import { findInstalled, unitOfWord } from './services.ts'
 import { shell } from './shell.ts'
@@ -69,19 +70,11 @@ export async function outlineOf(here: Machine, name: string | undefined): Promis
 
 /** What the services say now that they run under Tandem, with a client for each kind of data. */
 export async function surveyForTrial(here: Machine, { units, group, disk, database }: Outline): Promise<Survey> {
-  const moved = disk ? await surveyServices(here, units, group) : joinSurveys([])
+  const moved = disk ? await surveyServices(here, units, group) : await surveySites(here, units)
   const server = database && (await askServer(here, database.unit ?? usualServer.unit))
   const ofFiles = disk && moved.clients.length === 0 ? { clients: [() => fileClient(disk.mount)] } : {}
   return joinSurveys([moved, ofFiles, server?.survey ?? {}])
 }
-
-/** The ports that the service has on all addresses. One that it has drawn by chance is another one after a move. */
-const publicPorts = ({ ports, listens }: Survey): number[] => [
-  ...new Set([
-    ...ports,
-    ...listens.map(place => Number(/^(?:\*|0\.0\.0\.0|\[::\]):(\d+)$/.exec(place)?.[1])).filter(port => port < 32_768),
-  ]),
-]
 
 async function checkPorts(from: Remote, address: string, survey: Survey): Promise<void> {
   // A service may open its port a moment after its start.
@@ -124,6 +117,8 @@ export interface TestMove {
   readonly record: SetupRecord
   readonly survey: Survey
   readonly writers: readonly Writer[]
+  /** What clients got before the setup, if this call of the command has made it. */
+  readonly before?: Answers | undefined
 }
 
 /** Before the moves, so that `tandem status` goes on saying "not tried" after a failure. */
@@ -146,7 +141,7 @@ async function tryHandlers(
 
 /** A failure says what has gone wrong, where the service runs now, and what to type. */
 export async function runTrial(
-  { pair, record, survey, writers }: TestMove,
+  { pair, record, survey, writers, before }: TestMove,
   { terminal, interrupt }: GuardedRun,
 ): Promise<void> {
   const [here, there] = pair
@@ -154,11 +149,13 @@ export async function runTrial(
   const { group, address, units, database } = outline
   await tryHandlers(pair, record, { terminal, interrupt })
   const [since = '0'] = await printedLines(there.remote, 'date +%s')
+  const asksAsClient = clientOf(pair, outline, before)
   const writes = (from: Machine, to: Machine): Step => ({
     node: from.name,
     says: `use the service on ${to.name}, through ${address}`,
     async run() {
       await checkPorts(from.remote, address, survey)
+      await asksAsClient(to.name)
       await allInOrder(writers.map(writer => writer.next(from.name)))
     },
   })

@@ -78,7 +78,9 @@ describe('differences', () => {
       expect(said(fresh, survivor)).toEqual([
         expect.stringMatching(/another user; on beta stop .*usermod -u 105 -g 108 nagios/),
         expect.stringMatching(/on beta; type on beta: groupmod -g 108/),
-        expect.stringContaining('type on alpha: tar -cPf - /etc/postgresql/pg_hba.conf | ssh beta'),
+        expect.stringContaining(
+          'pg_hba.conf differs between alpha and beta; to make beta like alpha, type: tandem sync',
+        ),
       ])
       expect(said(survivor, fresh)).toEqual(said(fresh, survivor))
     })

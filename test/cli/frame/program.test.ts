@@ -38,7 +38,7 @@ test('each option of each command keeps both values, or refuses the second', () 
 
 // With --help, a command that misses the mistake does nothing.
 test.each([
-  ['--mount', 'tandem setup beta --disk /dev/vdb --mount /srv/a --mount /srv/b --help'],
+  ['--name', 'tandem setup beta --disk /dev/vdb --name a --name b --help'],
   ['--to', 'tandem move web --to alpha --to=beta --help'],
   ['--run-dir', 'tandem --run-dir /nowhere status --run-dir /elsewhere'],
   ['--run-dir', 'tandem --run-dir /nowhere --run-dir=/elsewhere takeover'],

@@ -14,7 +14,7 @@ export async function addWitness({ containers }: Site): Promise<void> {
   await Promise.all((['n1', 'n2', 'n3'] as const).map(host => containers!.sh(host, `set -e; ${withGamma}\n${trust}`)))
 }
 
-async function boot({ containers }: Site, host: Host): Promise<void> {
+export async function boot({ containers }: Site, host: Host): Promise<void> {
   await containers!.boot(host)
   await containers!.sh(host, withGamma)
 }

@@ -56,10 +56,10 @@ describe('the protection', () => {
     [{ disk: ['alpha=/dev/vdb'] }, '--disk alpha=DEVICE --disk beta=DEVICE'],
     [{ ...disk, erase: ['beta=/dev/vda'] }, 'can erase only alpha=/dev/vdb, beta=/dev/vdb and beta=databases'],
     [{ database: true, erase: ['alpha=databases'] }, 'can erase only beta=databases'],
-    [{ ...disk, mount: '/srv/a b' }, 'write a full path'],
+    [{ ...disk, mount: ['/srv/a b'] }, 'write a full path'],
   ])('%j is refused', async (flags, why) => await expect(answers(flags)).rejects.toThrow(why))
 
-  test.each([{ mount: '/srv' }, { witness: 'gamma' }, { erase: ['beta=databases'] }, { prove: true }])(
+  test.each([{ mount: ['/srv'] }, { witness: 'gamma' }, { erase: ['beta=databases'] }, { prove: true }])(
     '%j needs a disk or a database',
     flags => expect(whyNotForData({ ...none, ...flags })).toMatch(/needs .*--disk/),
   )

@@ -1,6 +1,8 @@
 /** Hosts that answer the commands of `tandem setup` as healthy ones would, and run nothing. */
+
 import { readdirSync } from 'node:fs'
 import type { Remote, Result } from '../../../src/remote/remote.ts'
+import { streamProgram } from '../../../src/system/streaming.ts'
 import { shell } from '../../../src/tools/setup/shell.ts'
 
 const scripts = new Map(
@@ -97,6 +99,7 @@ function printedBy({ host, what, argv }: Call, isPair: boolean): string {
 export const madeUpHost = (host: string, instead: (call: Call) => Result | undefined, isPair = false): Remote => ({
   name: host,
   close() {},
+  stream: () => streamProgram(['true']),
   async run(argv, { input = '' } = {}) {
     const name = scripts.get(argv[2]?.replace(/^set -- .*\n/, '') ?? '')
     const command = (argv[0] === 'sh' ? argv.slice(2) : argv).join(' ')

@@ -53,7 +53,9 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'find-service-users.sh': [/^grep -nE .* "\$file" \| while IFS=:/, 'the tables of cron, in its folders'],
   'folder-obstacles.sh': [/^"cp -a " /, 'a text for the administrator'],
   'guard-units.sh': [/system\.control/, 'a folder of systemd'],
+  'lib-apt.sh': [/\$(scraps|pins)\b|\/usr\/sbin\/policy-rc\.d$/, 'files from mktemp, and one of the system'],
   'lib-archives.sh': inArchives,
+  'look-at-folders.sh': [/^find \. -xdev /, 'after `enter`; the words are tests of find'],
   'lib-local.sh': [/^find "\$top" .* -xdev /, 'find follows no link, and its callers use -execdir'],
   'lib-mariadb.sh': [/"\$\(roots_program |^"\$name" \$\{login/, 'from roots_program'],
   'lib-mounts.sh': [/^grep -sH " \$device " "\$@"/, 'files in /proc'],
@@ -70,7 +72,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'renumber-account.sh': [/^ch(own -h|mod) .* -- "\$path"$/, 'a plain file, in a folder that root alone can change'],
   'search-settings.sh': [/^look\(\)/, 'in the copy of look_at_each'],
   'unpack-settings.sh': [
-    /\$archives\b|"\$leaf"|^tar --acls -tvvf "\$1"/,
+    /\$archives\b|"\$leaf"|^tar --acls -tvvf "\$1"|"\$into"/,
     'in a folder from mktemp, and after open_draft',
   ],
   'boards.ts': [/rmdir \$\{boardsFolder/, 'in the state folder'],

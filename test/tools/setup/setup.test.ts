@@ -143,8 +143,10 @@ describe('services', () => {
       packages: [['nagios4'], ['apache2', 'nagios4']],
     }))
 
-  test('an unknown one must be on both machines', () =>
-    expect(() => readServices('shop', pair, [has('shop'), has()])).toThrow('no service "shop" on beta;'))
+  test('an unknown one must be on this host, which gives it to the other machine', () => {
+    expect(readServices('shop', pair, [has('shop'), has()])).toMatchObject({ units: ['shop'], packages: [[], []] })
+    expect(() => readServices('shop', pair, [has(), has('shop')])).toThrow('there is no service "shop" on alpha')
+  })
 })
 
 test.each([

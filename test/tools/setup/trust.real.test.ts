@@ -150,7 +150,7 @@ describe('root beside a hostile account', needs('root', 'util-linux'), () => {
     const packed = await script('pack-settings', ['none', ...paths])
     await must('cd "$top"; echo beta | tee bin/other >own/conf; rm bin/missing bin/chosen')
     const rights = paths.flatMap(path => [path, /chosen|own/.test(path) ? 'own' : 'add'])
-    expect(await script('unpack-settings', ['.old', account, ...rights], packed.said)).toEqual({
+    expect(await script('unpack-settings', ['.old', account, 'none', ...rights], packed.said)).toEqual({
       code: 0,
       said: 'kept $top/bin/other\nkept $top/bin/chosen',
     })
@@ -165,7 +165,7 @@ describe('root beside a hostile account', needs('root', 'util-linux'), () => {
     const look = () => must('stat -c %y "$top/bin"')
     await must('rm -r "$top/bin/new"')
     const former = await look()
-    const args = ['.old', account, '$top/bin/new/file', 'own', '$top/bin/sync', 'add']
+    const args = ['.old', account, 'none', '$top/bin/new/file', 'own', '$top/bin/sync', 'add']
     expect(await script('unpack-settings', args, packed.said)).toEqual({ code: 0, said: 'kept $top/bin/new/file' })
     expect(await look()).toBe(former)
   })

@@ -1,0 +1,7 @@
+# PACKAGE...: prints the files that tell apt where these packages come from, and the keys that they name.
+for package; do apt-cache madison "$package" | awk -F ' *[|] *' '{ split($3, words, " "); sub(/\/$/, "", words[1]); print words[1] }'; done | sort -u |
+  while read -r source; do grep -slF -- "$source" /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources || :; done | sort -u |
+  while read -r source; do
+    echo "$source"
+    grep -oiE 'signed-by[=:] *(/[^] ,]+)' -- "$source" | sed 's,^[^/]*,,' | grep . || find /etc/apt/trusted.gpg.d -type f
+  done

@@ -1,0 +1,97 @@
+import { expect } from 'vitest'
+import type { Status } from '../../src/protocol/status.ts'
+import { openPage } from '../docs/page.ts'
+import { adapt } from '../docs/terminal.ts'
+import { until } from '../hosts/shell.ts'
+import { report } from '../recipes/site.ts'
+import type { Host, Hosts } from './host.ts'
+import { address, type Service } from './service.ts'
+
+const patienceMs = 120_000
+
+export type Cluster = Awaited<ReturnType<typeof openCluster>>
+
+/** The service runs on alpha, and has stored one word. Only alpha has Tandem. */
+export async function openCluster(hosts: Hosts, service: Service) {
+  const { alpha, gamma } = hosts
+  const stored: string[] = []
+  await Promise.all([alpha.run(`${service.install}\ndpkg --install ${hosts.deb}`), gamma.run(service.client ?? '')])
+
+  async function must(host: Host, line: string, wanted = 0) {
+    const { code, output } = await host.type(line)
+    if (process.env['TANDEM_SHOW']) report(`${host.name}# ${line}\n${output}`)
+    expect(code, `${host.name}# ${line}\n${output}`).toBe(wanted)
+    return output
+  }
+
+  async function write(server = address) {
+    const word = `word${stored.length}`
+    await gamma.run(`server=${server} word=${word}\n${service.write}`)
+    stored.push(word)
+  }
+
+  /** The client logs in, and gets all that it has stored. */
+  async function expectWords(server = address) {
+    let got: unknown
+    const hasAll = async () => {
+      got = await gamma.run(`server=${server}\n${service.read}`).then(text => text.match(/word\d+/g)?.sort(), String)
+      return `${got}` === `${stored.toSorted()}`
+    }
+    await until('the stored words', patienceMs, hasAll, 1_000).catch(() => {})
+    expect(got).toEqual(stored.toSorted())
+  }
+
+  async function status(host: Host): Promise<Status | undefined> {
+    const { output } = await host.type('tandem status --json')
+    return output.startsWith('{') ? JSON.parse(output) : undefined
+  }
+
+  async function untilStatus(host: Host, what: string, is: (status: Status) => unknown, limitMs = patienceMs) {
+    const look = () => status(host).then(now => Boolean(now && is(now)))
+    return until(what, limitMs, look, 1_000).catch(async (error: Error) => {
+      throw new Error(`${error.message}\n${(await host.type('tandem status')).output}`)
+    })
+  }
+
+  await write('10.77.0.1')
+  await expectWords('10.77.0.1')
+  return {
+    ...hosts,
+    must,
+    write,
+    expectWords,
+    status,
+    untilStatus,
+    setupLine: `tandem setup beta --address ${address} --witness gamma --disk ${hosts.disk} ${service.options} --yes`,
+    /** Types the commands of a section of a page, as one who agrees to each question. */
+    async follow(path: string, section: string) {
+      async function type(name: string, command: string) {
+        const agreeing = command
+          .replace(/^apt /, 'DEBIAN_FRONTEND=noninteractive apt -y ')
+          .replace(/^tandem (setup|sync).*/, '$& --yes')
+        const { code = null, output } = await hosts[name as 'alpha'].type(agreeing)
+        if (process.env['TANDEM_SHOW']) report(`${name}# ${agreeing}\n${output}`)
+        return { code, output }
+      }
+      await openPage(path, type, { sections: [section], adapt }).playAll()
+    },
+    untilWell: (on: Host) =>
+      untilStatus(
+        on,
+        `"all well" with the group on ${on.name}`,
+        now => now.state === 'ok' && now.groups[0]!.on[0] === on.name,
+      ),
+    /** Both nodes know the parts of the group, and have found them alike. */
+    untilCompared: (host: Host) =>
+      until(
+        'the comparison',
+        patienceMs,
+        () =>
+          host.run('test -e /var/lib/tandem/alike').then(
+            () => true,
+            () => false,
+          ),
+        1_000,
+      ),
+  }
+}

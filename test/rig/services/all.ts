@@ -1,0 +1,11 @@
+import { mail } from './mail.ts'
+import { mediawiki } from './mediawiki.ts'
+import { ownProgram } from './ownProgram.ts'
+import { redis } from './redis.ts'
+import { samba } from './samba.ts'
+import { wordpress } from './wordpress.ts'
+
+export const services = { wordpress, mediawiki, samba, mail, redis, ownProgram }
+
+/** One Debian serves all scenes. */
+export const allPackages = [...Object.values(services).flatMap(({ packages }) => packages), 'locales']

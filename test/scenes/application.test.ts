@@ -1,0 +1,120 @@
+/** An application that serves with its own data becomes a pair by one command, and the second server stays like the first. */
+
+import { describe, expect, inject, onTestFinished, test } from 'vitest'
+import { needs } from '../needs.ts'
+import { forRecipes } from '../recipes/debian.ts'
+import { report, seconds } from '../recipes/site.ts'
+import { openCluster } from '../rig/cluster.ts'
+import { openContainerHosts } from '../rig/hosts/container.ts'
+import { address, aptInstall } from '../rig/service.ts'
+import { allPackages, services } from '../rig/services/all.ts'
+import { curl, renewCertificate } from '../rig/services/wordpress.ts'
+
+const recipe = 'etc-examples/web-application/README.md'
+
+async function open(service) {
+  const hosts = await openContainerHosts(inject('deb'), allPackages)
+  onTestFinished(async ({ task }) => {
+    const look = 'tandem status; journalctl -b -n 40 -o short-precise | grep -v sshd | cut -c8-240'
+    for (const host of task.result?.state === 'fail' ? [hosts.alpha, hosts.beta] : [])
+      report(`--- ${host.name}\n${await host.type(look).then(({ output }) => output, String)}`)
+    await hosts.close()
+  }, 300_000)
+  return openCluster(hosts, service)
+}
+
+describe('an application', { ...needs(...forRecipes), timeout: 1_800_000 }, () => {
+  test.for(Object.keys(services))('%s serves its client after a power cut', async name => {
+    const cluster = await open(services[name])
+    const { alpha, beta } = cluster
+    await cluster.must(alpha, `${cluster.setupLine} --prove`)
+    await cluster.write()
+    await cluster.untilCompared(beta)
+    await cluster.untilWell(alpha)
+    expect(await cluster.must(alpha, 'tandem sync --dry-run')).toBe('main: beta has all that alpha has.\n')
+    await alpha.crash()
+    await cluster.expectWords()
+    await cluster.write()
+    await cluster.expectWords()
+  })
+
+  test('the second server keeps its own things, and stays like the first through changes, updates and its replacement', async () => {
+    const cluster = await open(services.wordpress)
+    const { alpha, beta, gamma, must } = cluster
+    const shop = () => gamma.run(`server=${address}; ${curl} http://shop.test/`)
+    const certificate = () =>
+      gamma.run(`openssl s_client -connect ${address}:443 </dev/null 2>/dev/null | openssl x509`)
+    const ownThings = () =>
+      beta.run(`cat /etc/hostname /etc/ssh/sshd_config /etc/ssh/*.pub /etc/sudoers.d/* /etc/network/own; getent shadow bert
+        dpkg-query -W redis-tools; ip -o -4 addr show dev ens9; getent passwd bert; head -n1 /root/.ssh/authorized_keys`)
+    const unequal = ({ causes }) => causes.flatMap(({ code, text }) => (code === 'UNEQUAL' ? text : [])).join('\n')
+
+    await alpha.run(
+      'mkdir -p /etc/network /etc/sudoers.d /opt/reports; echo alpha | tee /etc/network/own >/etc/sudoers.d/own',
+    )
+    const taken = await alpha.run('id -u mysql')
+    await beta.run(`useradd --system -u ${taken} early; useradd -m bert; echo bert:other | chpasswd; ${aptInstall(['redis-tools'])}
+      mkdir -p /etc/network /etc/sudoers.d; echo beta | tee /etc/network/own >/etc/sudoers.d/own
+      ip link set eth1 down; ip link set eth1 name ens9; ip link set ens9 up`)
+    const before = await ownThings()
+    const plan = await must(alpha, `${cluster.setupLine} --dry-run`)
+    report(`the plan has ${plan.split('\n').length} lines`)
+    expect(plan.split('\n').length).toBeLessThanOrEqual(50)
+    expect(plan.replace(/\s+/g, ' ')).toMatch(/stay only on alpha: .*\/opt\/reports/)
+    await cluster.follow(recipe, 'Make the pair')
+    expect(await ownThings()).toBe(before)
+    await cluster.untilCompared(beta)
+    await cluster.untilWell(alpha)
+
+    await alpha.run(`${aptInstall(['php-zip'])}; sed -i 's/^upload_max_filesize.*/upload_max_filesize = 99M/' /etc/php/8.4/fpm/php.ini
+      sed -i s/first/second/ /var/www/shop/index.php; ${renewCertificate}; systemctl reload php8.4-fpm nginx`)
+    const beganMs = performance.now()
+    await cluster.untilStatus(beta, 'the differences', now => /php8.4-zip.*\/etc\/php/s.test(unequal(now)), 60_000)
+    report(`the status has shown both differences after ${seconds(performance.now() - beganMs)}`)
+    expect(await must(alpha, 'tandem move main --to beta', 4)).toContain('tandem sync')
+    const pids = 'systemctl show -p MainPID mariadb php8.4-fpm nginx'
+    const serving = await alpha.run(pids)
+    const { changed, groups } = JSON.parse(await must(beta, 'tandem sync --dry-run --json', 6))
+    expect([changed, groups[0].packages]).toEqual([false, expect.arrayContaining(['php8.4-zip'])])
+    await cluster.follow(recipe, 'After a change')
+    expect(await must(alpha, 'tandem sync --yes')).toBe('main: beta has all that alpha has.\n')
+    expect(await alpha.run(pids)).toBe(serving)
+    await cluster.untilWell(alpha)
+    expect(await must(alpha, 'tandem status')).toMatch(/not\s+tried/)
+
+    await beta.run('echo "max_input_vars = 5" >>/etc/php/8.4/fpm/php.ini')
+    expect(await must(alpha, 'tandem sync --yes', 4)).toContain('changed on beta')
+    await beta.run('grep -q "^max_input_vars = 5" /etc/php/8.4/fpm/php.ini')
+    await must(alpha, 'tandem sync --yes --overwrite')
+    await beta.run('grep -q "^max_input_vars = 5" /etc/php.before-tandem-*/8.4/fpm/php.ini')
+
+    await cluster.follow(recipe, 'Updates')
+    await must(
+      beta,
+      `DEBIAN_FRONTEND=noninteractive apt-get -qy install --reinstall mariadb-server wordpress nginx php8.4-fpm`,
+    )
+    expect(
+      await beta.run('ls -A /srv/main-disk; dpkg --audit; readlink /var/lib/mysql; pgrep -l "mariadbd|nginx|php" || :'),
+    ).toBe('/srv/main-disk/var-lib-mysql')
+    await cluster.untilWell(alpha)
+    await beta.run('test ! -e /tmp/job-has-run')
+
+    const [page, renewed] = [await shop(), await certificate()]
+    expect(page).toBe('second edition, uploads up to 99M with zip')
+    await cluster.write()
+    await alpha.crash()
+    await cluster.expectWords()
+    expect([await shop(), await certificate()]).toEqual([page, renewed])
+
+    await alpha.reinstall()
+    await must(
+      beta,
+      `ssh-keygen -R alpha; ssh -o StrictHostKeyChecking=accept-new alpha true; tandem node replace alpha --yes --disk ${cluster.disk} --erase`,
+    )
+    await cluster.write()
+    await cluster.untilWell(beta)
+    await beta.crash()
+    await cluster.expectWords()
+    expect([await shop(), await certificate()]).toEqual([page, renewed])
+  })
+})
