@@ -103,7 +103,7 @@ const ofHost = new RegExp(
     // identities of agents
     'cloud|salt|puppet.*|zabbix/zabbix_agent.*|check_mk|tailscale|krb5\\.keytab|sssd|corosync|ha\\.d',
     // what the system makes by itself
-    'apt|dpkg|dnf|yum.*|alternatives|ld\\.so.*|rc.\\.d|init\\.d|selinux|systemd(?!/system/)(/.*)?|ca-certificates\\.conf|ssl/certs/ca-certificates\\.crt|pki/ca-trust|.*/ssl-cert-snakeoil\\.\\w+',
+    'apt|dpkg|dnf|yum.*|alternatives|ld\\.so.*|rc.\\.d|init\\.d|selinux|systemd(?!/system/)(/.*)?|ca-certificates\\.conf|ssl/certs/ca-certificates\\.crt|pki/ca-trust',
   ].join('|')})(/|$))`,
 )
 

@@ -1,3 +1,4 @@
+/** `tandem drill` with real daemons: the other node really takes over, the groups come back, and no group ever runs twice. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'

@@ -513,8 +513,6 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     ['a partition table', 'alpha', partitionTable, {}, 'it has a partition table'],
     ['sectors of another size', 'beta', 'losetup --sector-size 4096 /dev/shared', {}, 'on beta has sectors of 4096'],
     ['old data of DRBD', 'beta', 'drbdadm create-md', {}, 'it has data of DRBD'],
-    ['another uid', 'beta', 'sed -i s/:777:777:/:778:777:/ /etc/passwd', {}, 'on beta, shop has the uid 778'],
-    ['a gid that is taken', 'beta', 'sed -i s/^shop:/other:/ /etc/group', {}, 'the gid 777 belongs to other'],
     ['too little room', 'alpha', 'head -c 50M /dev/zero >/srv/shop/large', {}, 'has too little room'],
     [
       'data on a file system of their own',
@@ -558,6 +556,18 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
   test('refuses a smaller disk on the other machine', async () => {
     await open(63)
     expect(await type()).toMatchObject({ code: 4, err: expect.stringContaining('less than the 67108864') })
+  })
+
+  test('gives an owner of the data the numbers that it has on the first machine', async () => {
+    await open()
+    await beta.sh(
+      'sed -i s/:777:777:/:778:779:/ /etc/passwd; sed -i s/^shop:/other:/ /etc/group; echo shop:x:779: >>/etc/group',
+    )
+    const { code, said } = await type({ dryRun: true })
+    expect(code, said).toBe(0)
+    expect(said.replace(/\s+/g, ' ')).toMatch(
+      /user shop and its files the uid 777.*group other and its files the gid \d+.*group shop and its files the gid 777/,
+    )
   })
 
   test('erases a disk that --erase names, and creates a missing owner with its number', async () => {

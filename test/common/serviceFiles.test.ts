@@ -42,7 +42,7 @@ test.for([
     'passwd',
     'shadow-',
   ],
-  ...['salt/minion_id', 'ha.d/authkeys', 'ssl/private/ssl-cert-snakeoil.key'],
+  ...['salt/minion_id', 'ha.d/authkeys'],
 ])('/etc/%s is never copied', name => expect(isOfHost(`/etc/${name}`)).toBe(true))
 
 test.for(['php', 'dhcp/dhcpd.conf', 'systemd/system/shop.service', 'ssl/shop.pem', 'groupware', 'hostapd'])(

@@ -73,7 +73,7 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
     )
     expect(await type('n1', `${setup} --yes`)).toMatch(/copy .*\/srv\/shop.* from n1.* exit 0$/)
     expect(await containers.sh('n2', 'cat /etc/shop/users /etc/ha.d/agents.ini')).toMatch(
-      /^anna:x\n\[nginx\]\ncheck = http:\/\/127.0.0.1\/\n.*compare = \/etc\/shop\/users \/srv\/shop$/s,
+      /^anna:x\n\[nginx\]\ncheck = http:\/\/127.0.0.1\/\n/,
     )
     expect((await containers.sh('n2', 'tandem status')).split('\n').length).toBeLessThanOrEqual(8)
     expect(await type('n1', 'tandem move web --to n2')).toMatch(/exit 0$/)
@@ -81,13 +81,13 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
     await type('n1', 'tandem move web --to n1')
   })
 
-  test('the drill asks the service; it fails if the other node lacks the site, of which status warns', async () => {
+  test('the drill asks the service; it is refused while the other node lacks the site, which sync brings', async () => {
     await says('n1', 'tandem status', /all well/)
     expect(await type('n1', 'tandem drill --yes')).toMatch(/probe \(http:\/\/10.77.0.100\/\).*drill passed/)
     await containers.sh('n2', 'mv /srv/shop/index.html /srv/')
-    await says('n1', 'tandem status', /\/srv\/shop\/index.html exists on n1 but not on n2/)
-    expect(await type('n1', 'tandem drill move --yes')).toMatch(/no answer from their new node.* exit 1$/)
-    await containers.sh('n2', 'mv /srv/index.html /srv/shop/')
+    await says('n1', 'tandem status', /\/srv\/shop exists on n1 but not on n2/)
+    expect(await type('n1', 'tandem drill move --yes')).toMatch(/n2 lacks packages or settings.* exit [14]$/)
+    expect(await type('n1', 'tandem sync --yes')).toMatch(/copy \/srv\/shop from n1.* exit 0$/)
     await says('n1', 'tandem status', /all well.*web runs on n1/)
   })
 

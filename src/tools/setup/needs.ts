@@ -90,8 +90,8 @@ export interface Needs {
 
 /** A larger file is no setting, key or extension. */
 const mostBytes = 30 * 2 ** 20
-/** Debian makes this certificate for each host. */
-export const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
+/** Debian makes this certificate for each host. It travels only if a file of root names it, as a setting of the application. */
+const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
 /** The links of the system, and what packages and the services themselves write. */
 const notCopied = /^\/((s?bin|lib\w*|var\/(run|lock))$|(dev|run|tmp|var\/(tmp|log))\/)/
 
@@ -105,7 +105,7 @@ function isCopied({ path, isLink, from }: File): boolean {
   // The administrator may have replaced a folder of a package, or one for logs, by a link.
   if (isLink && /^\/var\/(lib|log|spool|cache)\/./.test(path)) return true
   const isOwn = from === undefined || path.startsWith('/etc/')
-  return isOwn && !notCopied.test(path) && !isOfHost(path)
+  return isOwn && !notCopied.test(path) && !isOfHost(path) && !ofEachHost.test(path)
 }
 
 export const networkTypes = /^(nfs|cifs|smb|ceph|fuse)/
