@@ -437,7 +437,7 @@ async function planDisk(
   )
   const isTaken =
     isInUse(first, answers.application, paths) ||
-    (further.length > 0 && paths.folders.some(({ path }) => path === first) && !isPlain(first, paths))
+    (further.length > 0 && paths.folders.some(({ path }) => path === first))
   const mount = hasLinks && isTaken ? ownMountFor(answers.group) : first
   const folders = await findFolders(
     pair,
