@@ -64,6 +64,7 @@ import { type Paths, surveyPaths } from './needs.ts'
 import type { Network, Pair } from './networks.ts'
 import { checkOpenFiles, sayOtherUsers } from './otherUsers.ts'
 import { ownersSteps } from './owners.ts'
+import { writtenAtOnce } from './ownFolders.ts'
 import type { PlacedAnswers } from './placeFolders.ts'
 import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
@@ -217,6 +218,7 @@ export async function planData(
     folders: moving,
     address: address.address,
     travelling: application.jobs.map(({ name }) => name),
+    packaged: [...application.installation.packages.values()].flatMap(({ files }) => files),
     letsRootWrite: server !== undefined && !server.variables.has('super_read_only'),
   })
   const dependents = await dependentsOf(here.remote, services.units)
@@ -503,11 +505,10 @@ async function planDisk(
       unusedStep,
     ],
     stopped: [
-      lastCopyStep(
-        here,
-        disk,
-        recipes.flatMap(({ afterCopy }) => afterCopy ?? []),
-      ),
+      lastCopyStep(here, disk, [
+        ...recipes.flatMap(({ afterCopy }) => afterCopy ?? []),
+        ...writtenAtOnce(answers.services.units, written, folders, real),
+      ]),
       releaseStep(here, disk),
       ...handler(here),
       moveAsideStep(here, disk, true),

@@ -149,6 +149,7 @@ export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, afterCopy
         remote,
         withTrust([shell('no-users'), `set -- ${staging}`, ...afterCopy].join('\n')),
         originals(disk),
+        endless,
       )
     },
   }

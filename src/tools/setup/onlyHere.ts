@@ -33,7 +33,7 @@ export async function findOnlyHere(
     line.startsWith('0 ') ? [] : line.replace(/^\S+ /, ''),
   )
   const isMadeByPackage = (path: string): boolean =>
-    path === '/etc/inputrc' || application.versions.has(/^\/etc\/([^/]+)/.exec(path)?.[1] ?? '')
+    /^\/etc\/(inputrc|locale\.\w+)$/.test(path) || application.versions.has(/^\/etc\/([^/]+)/.exec(path)?.[1] ?? '')
   const paths = [...changed, ...['other', 'table'].flatMap(key => valuesOf([...onlyHere], key))].filter(
     path =>
       !isLeftOver(path) &&

@@ -17,6 +17,8 @@ export interface Used {
   readonly letsRootWrite: boolean
   /** The jobs that `jobs.ts` looks after. */
   readonly travelling: readonly string[]
+  /** The files of packages, whose jobs know their business. */
+  readonly packaged: readonly string[]
 }
 
 const literal = (text: string): string => text.replace(/[.*+?^$(){}|[\]\\]/g, '\\$&')
@@ -74,17 +76,20 @@ export async function serviceUsers(
 
 /** Returns paragraphs for the plan. */
 export async function sayOtherUsers(pair: Pair, used: Used): Promise<string[]> {
-  const { folders, address, letsRootWrite, travelling } = used
+  const { folders, address, letsRootWrite, travelling, packaged } = used
   const found = await allInOrder(pair.map(machine => serviceUsers(machine, used)))
   const guard = `ip -o addr show to ${address} | grep -q . &&`
   const jobs = pair.flatMap(({ name }, at) =>
-    found[at]!.jobs.filter(({ does, place }) => does !== 'asks' && !(at === 0 && travelling.includes(place))).map(
-      ({ user, does, place, line }) => ({
-        name,
-        place: `${line === undefined ? '' : `line ${line} of `}${place} on ${name}`,
-        harms: letsRootWrite && user === 'root' && does === 'writes',
-      }),
-    ),
+    found[at]!.jobs.filter(
+      ({ does, place }) =>
+        does !== 'asks' &&
+        (does === 'writes' || !packaged.includes(place)) &&
+        !(at === 0 && travelling.includes(place)),
+    ).map(({ user, does, place, line }) => ({
+      name,
+      place: `${line === undefined ? '' : `line ${line} of `}${place} on ${name}`,
+      harms: letsRootWrite && user === 'root' && does === 'writes',
+    })),
   )
   const harm = 'MariaDB logs FLUSH and ANALYZE as transactions even on a replica, unless they have the word LOCAL'
   const spoiler = jobs.find(({ name, harms }) => harms && name === pair[1].name)

@@ -1,7 +1,9 @@
 /** The folders of an application outside /etc and its packages, and whether its clients can write to them. */
+
 import { unitsOf } from '../../common/serviceFiles.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { type Account, isPerson } from './accounts.ts'
-import { isWithin } from './folders.ts'
+import { type DataFolders, isWithin, nameOnDisk } from './folders.ts'
 import type { Machine } from './machine.ts'
 import { type Candidate, renewed, type Scope } from './places.ts'
 import { shell } from './shell.ts'
@@ -67,4 +69,32 @@ export function judge(
   const isDeployed = !isOpen && (onlyReads || (as !== 'state' && !mayWrite))
   if (isDeployed && as !== 'code' && isInVar) return []
   return [{ path, byRoot: !isOfAccount, isDeployed, isOpen, isCode: as === 'code', isBare: pages === 0, files, bytes }]
+}
+
+/**
+ * Scripts for the new disk, which is $1. PHP and most own programs confirm an upload before it is on disk, and a crash would lose it. With
+ * the attribute S, which new files inherit, each write waits for the disk. A service that keeps its files open, a mail server and Samba
+ * decide that themselves.
+ * @param data the folders of databases.
+ */
+export function writtenAtOnce(
+  units: readonly string[],
+  written: readonly OwnFolder[],
+  { mount, linked }: Pick<DataFolders, 'mount' | 'linked'>,
+  data: readonly string[],
+): string[] {
+  if (units.some(unit => unitsOf.mail.test(unit) || unitsOf.samba.test(unit))) return []
+  const onDisk = (path: string): string => {
+    const link = linked.find(folder => isWithin(path, folder))
+    return link === undefined ? path.slice(mount.length) : `/${nameOnDisk(link)}${path.slice(link.length)}`
+  }
+  const word = (path: string): string => `"$1"${shellWord(onDisk(path))}`
+  return written
+    .filter(({ path, isOpen }) => !isOpen && [mount, ...linked].some(folder => isWithin(path, folder)))
+    .map(({ path }) => {
+      const others = [...linked, ...data].filter(other => !isWithin(path, other))
+      const pruned = others.map(other => `-path ${word(other)} -prune -o `).join('')
+      // The service is stopped meanwhile, and an old file is seldom written again.
+      return `find ${word(path)} -xdev ${pruned}\\( -type d -o -type f -mtime -30 \\) -exec chattr +S {} +`
+    })
 }
