@@ -8,21 +8,23 @@ sub SCHED_OTHER () { 0 }       sub SCHED_RR () { 2 }           sub PROT_READ () 
 # The numbers of the calls depend on the processor, which the header of a program names.
 sub POWERPC () { 21 }
 my %numbers = (
-  62 => [228, 151, 144, 157, 9, 267, 166, 308],                        # x86-64
-  3 => [265, 152, 156, 172, 192, 305, 52, 346],                        # i386
-  40 => [263, 152, 156, 172, 192, 332, 52, 375],                       # ARM
-  POWERPC, [246, 152, 156, 171, 90, 296, 52, 350],
-  22 => [260, 152, 156, 172, undef, 298, 52, 339],                     # s390x
-  map { $_ => [113, 230, 119, 167, 222, 78, 39, 268] } 183, 243, 258,  # ARM64, RISC-V, LoongArch
+  62 => [228, 151, 144, 157, 9, 267, 166, 308, 332, 294, 254, 255, 74, 306],        # x86-64
+  3 => [265, 152, 156, 172, 192, 305, 52, 346, 383, 332, 292, 293, 118, 344],       # i386
+  40 => [263, 152, 156, 172, 192, 332, 52, 375, 397, 360, 317, 318, 118, 373],      # ARM
+  POWERPC, [246, 152, 156, 171, 90, 296, 52, 350, 383, 318, 276, 277, 118, 348],
+  22 => [260, 152, 156, 172, undef, 298, 52, 339, 379, 324, 285, 286, 118, 338],    # s390x
+  map { $_ => [113, 230, 119, 167, 222, 78, 39, 268, 291, 26, 27, 28, 82, 267] } 183, 243, 258,  # ARM64, RISC-V, LoongArch
 );
 my ($processor, $clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2, $setns);
+my ($statx, $inotify_init1, $inotify_add_watch, $inotify_rm_watch, $fsync, $syncfs);
 
 # Must come first.
 sub find_calls {
   open my $perl, '<', $^X or die "$^X: $!\n";
   sysread $perl, my $header, 20 or die "$^X: $!\n";
   $processor = unpack 'x18 S', $header;
-  ($clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2, $setns) =
+  ($clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2, $setns,
+    $statx, $inotify_init1, $inotify_add_watch, $inotify_rm_watch, $fsync, $syncfs) =
     @{ $numbers{$processor} // die "Tandem does not know the system calls of this kind of processor\n" };
 }
 
@@ -59,5 +61,19 @@ sub read_link {
 sub unmount { syscall($umount2, my $path = "$_[0]", 0 + $_[1]) == 0 }
 
 sub enter_mount_namespace { syscall($setns, fileno $_[0], CLONE_NEWNS) == 0 }
+
+# The struct of statx(2), whose times have nanoseconds. Follows no link at the last name. -100 is AT_FDCWD.
+sub file_facts {
+  my $facts = "\0" x 256;
+  return syscall($statx, -100, my $path = "$_[0]", 0x100, 0x7ff, $facts) == 0 ? $facts : undef;
+}
+
+# These return -1 after a failure.
+sub new_inotify { syscall $inotify_init1, 0 }
+sub add_watch { syscall $inotify_add_watch, fileno $_[0], my $path = "$_[1]", 0 + $_[2] }
+sub remove_watch { syscall $inotify_rm_watch, fileno $_[0], 0 + $_[1] }
+
+sub sync_file { syscall($fsync, fileno $_[0]) == 0 }
+sub sync_file_system { syscall($syncfs, fileno $_[0]) == 0 }
 
 1;

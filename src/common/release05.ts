@@ -3,6 +3,7 @@
  * of an upgrade. When 0.5.0 is no longer the release before, delete this file, and the branches that ask it;
  * also `newOldPeers` in beat/veils.ts.
  */
+import { release05 } from './release.ts'
 import type { Report, Suspension, SuspensionDetails } from './types.ts'
 
 /**
@@ -29,6 +30,9 @@ export const laterFlags: readonly string[] = ['unprotected', 'lacksData', 'lacks
  * instance name after a way back, and the package would refuse the next upgrade.
  */
 export const instanceMark = 'short-name'
+
+/** Its `keep` takes only whole folders, and leaves it to the sender to have each file written to disk. */
+export const needsWholeCopies = (release: number = release05): boolean => release <= release05
 
 /** Without these in `hello`, its tandemd ends the heartbeat process, or gives the witness the key of the nodes. */
 export const inEachHello = { renews: true, bridgesStops: true, knowsWitness: true } as const

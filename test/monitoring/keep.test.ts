@@ -23,8 +23,9 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeTestbed.ts'
-import { alpha, gamma, testbed, useNodes } from '../integration/useNodes.ts'
+import { alpha, beta, gamma, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
+import { history, latestRelease, withRelease } from '../released/releases.ts'
 import { seeded } from '../seed.ts'
 import { isLong, rounds } from '../size.ts'
 import { bootKeepHost, forKeep, keepIn, onDisk, setUpKeep } from './keepHosts.ts'
@@ -279,5 +280,30 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
     // No offer was committed, so the folder is unchanged.
     expect(existsSync(onDisk(target, `${folder}/suid`))).toBe(false)
     rmSync(outside, { recursive: true })
+  })
+})
+
+describe('keep beside the release before', { ...needs(...forKeep, history(latestRelease)), timeout: 300_000 }, () => {
+  useNodes()
+
+  test('changes and moves arrive in both directions', async () => {
+    for (const node of nodes()) {
+      configure(node, { ...files, haCf: files.haCf.replace(' gamma', '') })
+      writeFileSync(join(node.configDir, 'resource.d/writer'), writer, { mode: 0o755 })
+    }
+    await setUpKeep(testbed)
+    await shell(alpha, `mkdir -p ${folder}/0; echo precious >${folder}/0/leases`)
+    startDaemon(withRelease(testbed, latestRelease), beta)
+    startDaemon(testbed, alpha)
+    for (const [at, from] of [alpha, beta].entries()) {
+      const to = others(from)[0]!
+      expect(await settled()).toBe(from)
+      await shell(from, `mv ${folder}/${at} ${folder}/${at + 1}`)
+      await until('the renamed folder', limitMs, () => inFolder(to, `${at + 1}/leases`) === 'precious\n')
+      await until('the order', limitMs, async () => (await type(alpha, 'move', 'app', '--to', to.name)).code === 0, 500)
+      await holderAmong([to])
+      expect(note(to, 'found')).toBe(note(from, 'left'))
+      expect(inFolder(to, `${at}/leases`)).toBeUndefined()
+    }
   })
 })

@@ -7,6 +7,8 @@ export interface ClusterView {
   /** True if another node owns the group, or may have its data from a run with its present line. Only for a node that has no copy. */
   mayHaveRunElsewhere(group: GroupName): boolean
   isAlive(node: NodeId): boolean
+  /** A number of `common/release.ts`. */
+  releaseOf?(node: NodeId): number
   /** `dead`: the node has fallen silent without a shutdown. `fenced`: and it is confirmed off. */
   deathOf?(node: NodeId): 'dead' | 'fenced' | undefined
   /** An operator has declared that the node is gone, and has given up its newer data. */

@@ -31,6 +31,9 @@ export interface Kept extends Folder {
 
 export const keyDirIn = (configDir: string): string => join(configDir, 'keep')
 
+/** The next copy is written there. */
+export const incomingOf = ({ store }: Folder): string => join(store, 'incoming')
+
 /** The name of the daemon's socket for this folder. bin/keep-receive makes the same name. */
 export const socketName = ({ id }: Folder): string => `keep-${id}.sock`
 

@@ -1,31 +1,33 @@
-/** The agent keep: a small folder that follows its group to the other nodes. docs/tasks/keep.md says what it guarantees. */
+/** The agent keep: a folder that follows its group to the other nodes. docs/tasks/keep.md says what it guarantees. */
 import type { NodeId, Outcome } from '../../common/types.ts'
 import { withTimeLimit } from '../../system/clock.ts'
 import { type Agent, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed, isProblem } from '../base/results.ts'
+import { accepted, changesOf, followChanges } from './changes.ts'
+import { newChore } from './chore.ts'
 import { type Folder, type Kept, readFolder, usage } from './folder.ts'
 import { hearMissed, missedBy } from './missed.ts'
-import { newReceiver } from './receiver.ts'
+import { newReceiver, type Receiver } from './receiver.ts'
 import { findHindrances, lastingFailure, receiverReport, senderReport } from './report.ts'
 import type { KeepAnswer } from './requests.ts'
+import { copyLimitMs } from './rsync.ts'
 import { saveDue } from './savedCopies.ts'
-import { scan } from './scan.ts'
 import { type Sender, startSender } from './sender.ts'
 import { serveRequests } from './server.ts'
-import { copyLimitMs, deliver } from './ssh.ts'
+import { deliver } from './ssh.ts'
 import { restore, takeFolder } from './start.ts'
 import { isRunning, locked, readHolding, recover, runningFile, stampFolder } from './store.ts'
 
-/** A start waits this long for a newer copy. A stop waits this long for its last copy, and then succeeds without it. */
-const timeouts: Timeouts = { startMs: 60_000, stopMs: 10_000, monitorMs: 20_000 }
+/** A start waits this long for a newer copy, or for the saved copy `original`. A stop waits this long for its last copy, and then succeeds without it. */
+const timeouts: Timeouts = { startMs: copyLimitMs, stopMs: 10_000, monitorMs: 20_000 }
 const closeLimitMs = 2_000
 
 export const keep: Agent = {
   meta: {
     name: 'keep',
     summary:
-      'A small folder that is copied to the other nodes whenever it changes. If its node dies, the changes of the last seconds may be lost. Not for databases',
+      'A folder that is copied to the other nodes whenever it changes. If its node dies, the changes of the last seconds may be lost. Not for databases',
     usage,
     timeouts,
     holdsData: false, // each node writes its own folder, and the copy that loses is saved
@@ -44,12 +46,14 @@ export const keep: Agent = {
 function bound(folder: Folder, limits: Timeouts): Bound {
   const { resource } = folder
   const on = (host: Host): Kept => ({ ...folder, host })
-  let isServing = false
+  /** Set while the daemon serves the folder. */
+  let receiver: Receiver | undefined
   /** Set while the resource runs under the daemon. */
   let sender: Sender | undefined
   /** What was unclear at the start. `tandem status` shows it until all nodes have a copy from this node. */
   let warnings: readonly string[] = []
   let wasOld = false
+  const [saving, preparing] = [newChore(), newChore()]
   /** They check again whether this node could start the group. */
   const followers = new Set<() => void>()
 
@@ -58,7 +62,7 @@ function bound(folder: Folder, limits: Timeouts): Bound {
       warnings = await takeFolder(kept, limits.startMs)
       for (const warning of warnings) kept.host.note(`${resource}: ${warning}`)
     }
-    if (isServing) sender ??= startSender(kept)
+    if (receiver) sender ??= startSender(kept)
     return done
   }
 
@@ -79,41 +83,47 @@ function bound(folder: Folder, limits: Timeouts): Bound {
   }
 
   function serve(kept: Kept): () => void {
-    const receiver = newReceiver(kept)
-    isServing = true
+    const own = newReceiver(kept)
+    const unfollow = followChanges(kept)
+    receiver = own
     if (isRunning(kept)) sender = startSender(kept)
     const close = serveRequests(kept, async (request, transfer) => {
       switch (request.verb) {
         case 'state': {
           const asker = sender?.peers.find(({ peer }) => peer === request.from)
           const undelivered = sender?.refusal() ?? (asker && lastingFailure(kept, asker))
-          return { holding: await locked(kept, () => recover(kept)), undelivered }
+          const holding = await locked(kept, () => recover(kept))
+          return { holding, undelivered, lacksBase: !holding.isRunning && changesOf(kept).shared.size === 0 }
         }
         case 'offer':
-          return receiver.offer(request.stamp, transfer)
+        case 'amend':
+          return own.offer(request, transfer)
         case 'commit':
-          return receiver.commit(request.stamp)
+          return own.commit(request)
         case 'send':
           return sendTo(kept, request.to)
         case 'push':
           return push(kept, sender)
         case 'restore':
-          return restore(kept, request.copy, receiver)
+          return restore(kept, request.copy, own)
       }
     })
     return () => {
       close()
       sender?.end()
-      ;[sender, isServing] = [undefined, false]
+      unfollow()
+      ;[sender, receiver] = [undefined, undefined]
     }
   }
 
+  const tendCopies = (kept: Kept): readonly string[] => [
+    ...(receiver && kept.peers.length > 0 ? preparing.tend(receiver.prepare) : []),
+    ...saving.tend(() => saveDue(kept)),
+  ]
+
   async function tend(kept: Kept): Promise<DataReport> {
-    const unsaved = await locked(kept, async () => {
-      const { stamp } = await recover(kept).finally(() => hearMissed(kept))
-      if (stamp !== undefined && sender?.refusal() === undefined) await saveDue(kept)
-    }).then(
-      () => [],
+    const unsaved = await locked(kept, () => recover(kept).finally(() => hearMissed(kept))).then(
+      ({ stamp }) => (stamp !== undefined && sender?.refusal() === undefined ? tendCopies(kept) : []),
       (error: Error) => [error.message],
     )
     if (sender?.peers.every(({ holding }) => holding?.stamp?.writer === kept.self)) warnings = []
@@ -157,15 +167,15 @@ async function sendTo(kept: Kept, peer: NodeId): Promise<KeepAnswer> {
   return locked(kept, async () => {
     const { stamp } = await recover(kept)
     if (stamp === undefined) return { why: `${kept.self} has no copy` }
-    await scan(kept.path)
-    return deliver(kept, peer, stamp, true, { purpose: 'send', timeoutMs: copyLimitMs })
+    await accepted(kept, 'folder', 'all')
+    return deliver(kept, peer, stamp, 'unsure', { purpose: 'send', timeoutMs: copyLimitMs })
   })
 }
 
 async function push({ path, self, peers }: Kept, sender: Sender | undefined): Promise<KeepAnswer> {
   if (sender === undefined)
     return { why: `the group of ${path} does not run on ${self}; type the command on the node that runs it` }
-  const missed = await sender.push(copyLimitMs)
+  const missed = await sender.push(copyLimitMs, undefined, 'all')
   return {
     lines: peers.filter(peer => !missed.has(peer)).map(peer => `${path}: copied to ${peer}`),
     why: [...missed].map(([peer, why]) => `${path}: not copied to ${peer}: ${why}`).join('\n') || undefined,

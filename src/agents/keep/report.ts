@@ -5,10 +5,10 @@ import type { NodeId } from '../../common/types.ts'
 import { type Holding, isNewer, isProvisional, type Stamp } from '../../resources/keptCopy.ts'
 import type { DataReport } from '../base/agent.ts'
 import { cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
+import { accepted } from './changes.ts'
 import { type Kept, whyUnusable } from './folder.ts'
 import { missedBy } from './missed.ts'
 import { foreignProblem } from './receiver.ts'
-import { scan } from './scan.ts'
 import { isAlive, type PeerCopy, type Sender } from './sender.ts'
 import { whyNoSsh } from './ssh.ts'
 import { askPeers, blindProblem, isBlind, missedProblem, restoreCurrent, withFirstFiles } from './start.ts'
@@ -40,6 +40,9 @@ function copyText({ peer, holding }: PeerCopy, own: Stamp | undefined): string {
 const whyNoTakeover = (kept: Kept, node: NodeId, writer: NodeId): string =>
   `the copy of ${kept.path} on ${node} is old, so ${kept.group} waits for ${writer}, or for this order on ${node}: ${restoreCurrent(kept)}`
 
+const lacksWatches = ({ path, self }: Kept): string =>
+  `${self} allows too few inotify watches for ${path}, so changes are copied up to a minute late, and each copy reads all files; raise fs.inotify.max_user_watches and fs.inotify.max_user_instances with sysctl`
+
 /** The report of the node that runs the group. */
 export function senderReport(kept: Kept, sender: Sender): DataReport {
   const refusal = sender.refusal()
@@ -53,7 +56,7 @@ export function senderReport(kept: Kept, sender: Sender): DataReport {
   const old = problems.length > 0 && living.every(({ missed }) => missed) ? living[0] : undefined
   return {
     lines: [`${kept.path}: ${refusal === undefined ? copies || 'no other node can run the group' : 'not copied'}`],
-    problems,
+    problems: sender.lacksWatches() ? [...problems, lacksWatches(kept)] : problems,
     ...(old
       ? { lacking: whyNoTakeover(kept, old.peer, kept.self) }
       : { ifDies: `changes in ${kept.path} of the last seconds may be lost` }),
@@ -124,9 +127,9 @@ function lacksFiles({ host: { cluster }, group }: Kept, { stamp }: Holding, isAl
   return stamp === undefined ? isAlone || cluster.mayHaveRunElsewhere(group) : cluster.ownEpoch(group) === undefined
 }
 
-async function whyRefused({ path }: Kept): Promise<string | undefined> {
-  if (await isEmptyFolder(path)) return undefined
-  return scan(path).then(
+async function whyRefused(kept: Kept): Promise<string | undefined> {
+  if (await isEmptyFolder(kept.path)) return undefined
+  return accepted(kept, 'folder').then(
     () => undefined,
     (error: Error) => error.message,
   )

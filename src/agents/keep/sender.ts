@@ -12,18 +12,23 @@ import {
   stampAtStart,
 } from '../../resources/keptCopy.ts'
 import { monotonicClock, ownTime } from '../../system/clock.ts'
+import { changesOf, type Look, type Mark } from './changes.ts'
 import type { Kept } from './folder.ts'
 import { tellMissed } from './missed.ts'
 import type { KeepAnswer } from './requests.ts'
-import { scan } from './scan.ts'
-import { ask, askLimitMs, copyLimitMs, deliver } from './ssh.ts'
+import { copyLimitMs } from './rsync.ts'
+import { ask, askLimitMs, deliver, type Extent } from './ssh.ts'
 import { locked, readRecord, stampFolder } from './store.ts'
-import { newWatcher } from './watcher.ts'
+import type { Depth } from './watcher.ts'
 
 /** The least time between two copies to one node. */
 const gapMs = 1_000
-/** The folder is also scanned this often, because inotify misses some writes, such as those through mmap(2). */
-const scanEveryMs = (files: number): number => 2_000 + 3 * files
+/** A piece of the folder is read this often, because inotify misses some writes, such as those through mmap(2). */
+const pieceEveryMs = 2_000
+/** Without inotify, each look reads the whole folder. One that is far too large has no watches either. */
+const blindEveryMs = (files: number): number => Math.min(60_000, pieceEveryMs + 3 * files)
+/** Clients wait for the last copy of a stop. So only a folder with at most this many files is read once more for it. */
+const mostFilesAtStop = 2_000
 /** A node that has the current copy is asked this often whether it still has it. */
 const askEveryMs = 10_000
 /** The time between two attempts after the first few have failed. */
@@ -33,6 +38,8 @@ const quickAttempts = 5
 const overruleMs = 10_000
 /** Changes may be lost if they are younger than this. */
 const lastSecondsMs = 10_000
+/** A copy that is only slow is no failure, but the other node has an old copy after this time. */
+const slowMs = 120_000
 
 /** What the sender knows about another node. */
 export interface PeerCopy {
@@ -51,8 +58,13 @@ export interface Sender {
   stamp(): Stamp | undefined
   /** Why no copies are made at all, for example because the folder is too large. */
   refusal(): string | undefined
-  /** Makes a copy now, and waits for the living nodes until `limitMs` or `giveUp`. Returns why a node lacks it, by node. */
-  push(limitMs: number, giveUp?: AbortSignal): Promise<ReadonlyMap<NodeId, string>>
+  /** The host allows no more inotify watches, so changes are found late. */
+  lacksWatches(): boolean
+  /**
+   * Makes a copy now, and waits for the living nodes until `limitMs` or `giveUp`. Returns why a node lacks it, by node.
+   * @param extent `all` also finds what inotify has missed, however long that takes.
+   */
+  push(limitMs: number, giveUp?: AbortSignal, extent?: Extent): Promise<ReadonlyMap<NodeId, string>>
   end(): void
 }
 
@@ -73,38 +85,39 @@ export function startSender(kept: Kept): Sender {
   const { signal: cancel } = ending
   let stamp: Stamp | undefined
   let refusal: string | undefined
-  let fingerprint: string | undefined
-  let files = 0
+  const changes = changesOf(kept)
+  /** The last change that the stamp stands for. */
+  let stampedAt: Mark | undefined
+  let seen: Look | undefined
   let isTouched = true
-  let scannedAtMs = -Infinity
+  let [scannedAtMs, pieceAtMs] = [-Infinity, clock.nowMs()]
   let scanning: Promise<void> | undefined
-  const watcher = newWatcher(() => {
-    isTouched = true
-  })
 
   /** Gives the folder a new stamp if it has changed, or if `restamp` says how. */
-  const look = (restamp?: (last: Stamp) => Stamp): Promise<void> =>
+  const look = (restamp?: (last: Stamp) => Stamp, depth?: Depth): Promise<void> =>
     locked(kept, async () => {
       if (cancel.aborted) return
       isTouched = false
       scannedAtMs = clock.nowMs()
       stamp ??= (await readRecord(kept))?.stamp
-      const found = await scan(kept.path)
-      files = found.files
-      if (!cancel.aborted && watcher.cover(found.folders)) isTouched = true
+      const isPieceDue = scannedAtMs - pieceAtMs >= pieceEveryMs
+      if (isPieceDue) pieceAtMs = scannedAtMs
+      seen = await changes.look('folder', depth ?? (isPieceDue ? 'some' : 'look'))
+      if (seen.refusal !== undefined) throw new Error(seen.refusal)
+      const changedAt = changes.changedAt()
       const isFirst = isProvisional(stamp) && hasNoRival()
-      if (isFirst || restamp !== undefined || found.fingerprint !== fingerprint) {
+      if (isFirst || restamp !== undefined || changedAt !== stampedAt) {
         const last = stamp ?? stampAbove(undefined, kept.self, Date.now())
         const next = isFirst
           ? stampAtStart(undefined, kept.host.cluster?.ownEpoch(kept.group), kept.self, Date.now())
           : (restamp?.(last) ?? nextStamp(last, Date.now()))
         await stampFolder(kept, next, true)
-        ;[stamp, fingerprint] = [next, found.fingerprint]
+        ;[stamp, stampedAt] = [next, changedAt]
       }
       refusal = undefined
     }).catch((error: Error) => {
       // Nobody knows what changes meanwhile, so the next stamp is a new one.
-      ;[refusal, fingerprint] = [error.message, undefined]
+      ;[refusal, stampedAt] = [error.message, undefined]
     })
 
   const living = (): Lane[] => lanes.filter(({ peer }) => isAlive(kept, peer))
@@ -113,17 +126,14 @@ export function startSender(kept: Kept): Sender {
     living().length > 0 && living().every(({ holding }) => holding) && lanes.every(({ holding }) => !holding?.stamp)
   const lacksCopy = ({ holding }: Lane): boolean => !isProvisional(stamp) && isNewer(stamp, holding?.stamp)
 
-  function attempt(lane: Lane, byContent: boolean): Promise<void> {
+  function attempt(lane: Lane, wanted: Extent): Promise<void> {
     const { peer, failure, holding } = lane
     lane.triedAtMs = clock.nowMs()
     // After a failure the peer may have lost its power, so sizes and times of its files prove nothing.
+    const extent = wanted === 'changes' && (!holding || failure) ? 'unsure' : wanted
     const isCopy = lacksCopy(lane)
     const answer = isCopy
-      ? deliver(kept, peer, stamp!, byContent || !holding || !!failure, {
-          purpose: 'copy',
-          timeoutMs: copyLimitMs,
-          cancel,
-        })
+      ? deliver(kept, peer, stamp!, extent, { purpose: 'copy', timeoutMs: copyLimitMs, cancel })
       : ask(kept, peer, { verb: 'state', from: kept.self }, { purpose: 'copy', timeoutMs: askLimitMs, cancel })
     lane.work = answer.then(found => {
       learn(lane, found)
@@ -133,12 +143,14 @@ export function startSender(kept: Kept): Sender {
     return lane.work
   }
 
-  function learn(lane: Lane, { holding, why = whyAhead(holding) }: KeepAnswer): void {
+  function learn(lane: Lane, { holding, lacksBase, why = whyAhead(holding) }: KeepAnswer): void {
     const isOtherRefusal = holding !== undefined && lane.failure?.why !== why
     const { sinceMs = clock.nowMs(), count = 0 } = (isOtherRefusal ? undefined : lane.failure) ?? {}
     lane.holding = holding ?? lane.holding
     lane.failure = why === undefined ? undefined : { why, sinceMs, count: count + 1 }
     if (isProvisional(stamp) && hasNoRival()) isTouched = true
+    // The whole copy is made now, so that it does not fall into the outage of a move.
+    if (lacksBase && why === undefined && !isProvisional(stamp) && !lacksCopy(lane)) stampedAt = undefined
   }
 
   function whyAhead(holding: Holding | undefined): string | undefined {
@@ -170,14 +182,20 @@ export function startSender(kept: Kept): Sender {
     return clock.nowMs() - triedAtMs >= waitMs
   }
 
-  /** A copy that is only slow is no failure until its time limit. */
   function judgeAge(lane: Lane): void {
     const due = stamp && refusal !== undefined ? nextStamp(stamp, Date.now()) : stamp
     const has = lane.holding?.stamp
     if (!isNewer(lane.missed, has)) lane.missed = undefined
     lane.behindSinceMs = isNewer(due, has) && !isProvisional(due) ? (lane.behindSinceMs ?? clock.nowMs()) : undefined
     const isStuck = refusal !== undefined || lane.failure !== undefined || !isAlive(kept, lane.peer)
-    if (isStuck && clock.nowMs() - (lane.behindSinceMs ?? Infinity) >= lastSecondsMs) lane.missed ??= due
+    if (clock.nowMs() - (lane.behindSinceMs ?? Infinity) >= (isStuck ? lastSecondsMs : slowMs)) lane.missed ??= due
+  }
+
+  function lookEveryMs(): number {
+    // The look of a copy may have found a change.
+    if (isTouched || changes.isTouched() || (refusal === undefined && changes.changedAt() !== stampedAt)) return gapMs
+    if (seen && (seen.lacksWatches || seen.refusal !== undefined)) return blindEveryMs(seen.files)
+    return Math.max(gapMs, pieceAtMs + pieceEveryMs - scannedAtMs)
   }
 
   function tick(): void {
@@ -186,7 +204,7 @@ export function startSender(kept: Kept): Sender {
       lanes.forEach(judgeAge)
       tellMissed(kept, lanes)
     }
-    if (scanning === undefined && clock.nowMs() - scannedAtMs >= (isTouched ? gapMs : scanEveryMs(files)))
+    if (scanning === undefined && clock.nowMs() - scannedAtMs >= lookEveryMs())
       scanning = (overrule() ?? look()).then(() => {
         scanning = undefined
         sendDue()
@@ -195,14 +213,18 @@ export function startSender(kept: Kept): Sender {
   }
 
   function sendDue(): void {
-    if (fingerprint === undefined || refusal !== undefined || cancel.aborted) return
+    if (stampedAt === undefined || refusal !== undefined || cancel.aborted) return
     for (const lane of lanes) {
       if (!isAlive(kept, lane.peer)) lane.failure = undefined
-      else if (lane.work === undefined && isDue(lane)) void attempt(lane, false)
+      else if (lane.work === undefined && isDue(lane)) void attempt(lane, 'changes')
     }
   }
 
-  async function push(limitMs: number, giveUp?: AbortSignal): Promise<ReadonlyMap<NodeId, string>> {
+  async function push(
+    limitMs: number,
+    giveUp?: AbortSignal,
+    extent: Extent = 'unsure',
+  ): Promise<ReadonlyMap<NodeId, string>> {
     let endWait = (): void => {}
     const late = new Promise<void>(resolve => {
       const cancelLimit = ownTime(monotonicClock).after(limitMs, resolve)
@@ -218,11 +240,12 @@ export function startSender(kept: Kept): Sender {
     const has = ({ holding }: Lane): boolean => wanted !== undefined && !isNewer(wanted, holding?.stamp)
     const send = async (lane: Lane): Promise<void> => {
       while (lane.work !== undefined && !has(lane)) await lane.work
-      if (!has(lane) && isAlive(kept, lane.peer)) await attempt(lane, true)
+      if (!has(lane) && isAlive(kept, lane.peer)) await attempt(lane, extent)
     }
-    const work = look(last => nextStamp(last, Date.now())).then(async () => {
+    const depth = extent === 'all' || (seen?.files ?? Infinity) <= mostFilesAtStop ? 'all,open' : 'look,open'
+    const work = look(last => nextStamp(last, Date.now()), depth).then(async () => {
       if (refusal === undefined && isProvisional(stamp))
-        await Promise.all(living().map(lane => lane.work ?? attempt(lane, true))).then(() => look())
+        await Promise.all(living().map(lane => lane.work ?? attempt(lane, extent))).then(() => look())
       if (refusal !== undefined || isProvisional(stamp)) return
       wanted = stamp
       await Promise.all(living().map(send))
@@ -241,12 +264,12 @@ export function startSender(kept: Kept): Sender {
     peers: lanes,
     stamp: () => stamp,
     refusal: () => refusal,
+    lacksWatches: () => seen?.lacksWatches === true,
     push,
     end() {
       ending.abort()
       clearInterval(timer)
       tellMissed(kept, [])
-      watcher.cover(new Map())
     },
   }
 }

@@ -1,28 +1,24 @@
 /** Sends requests and copies to another node, with ssh and rsync. bin/keep-receive answers there. */
+import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
+import { needsWholeCopies } from '../../common/release05.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Stamp } from '../../resources/keptCopy.ts'
 import { notInstalled, ownInstaller, toInstall } from '../../system/installAdvice.ts'
 import { fileName } from '../../system/logs.ts'
 import { findProgram } from '../../system/program.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
+import { accepted, type Base, changesOf } from './changes.ts'
 import type { Kept } from './folder.ts'
 import { answerIn, type KeepAnswer, type NodeRequest } from './requests.ts'
-import { whyTorn } from './sqlite.ts'
+import { isCopied, rsyncOptions, whySpoiled, withPaths } from './rsync.ts'
 
 export const keyFile = (keyDir: string): string => join(keyDir, 'id_ed25519')
 export const knownHostsFile = (keyDir: string): string => join(keyDir, 'known_hosts')
 
-/** What a copy preserves: links, hard links, owners by name, modes, ACLs and times. No sockets or pipes. */
-export const rsyncOptions = ['-rlHogpAt', '--delete', '--fsync', '--modify-window=-1', '--quiet']
-
-/** Exit code 24 of rsync: a file was removed during the copy. That is normal while a service runs, and the next copy follows. */
-export const isCopied = ({ ok, end }: Ran): boolean => ok || (end.by === 'exit' && end.code === 24)
-
 export const askLimitMs = 5_000
-export const copyLimitMs = 120_000
-/** How often in a row a copy is made if a database has changed during it. */
-const tornTries = 3
+/** How often in a row a copy is made if a change of the folder has spoiled it. */
+const mostTries = 3
 
 /** What this node lacks to send copies; undefined if it has everything. */
 export function whyNoSsh({ host, keyDir }: Kept): string | undefined {
@@ -70,34 +66,58 @@ export async function ask(kept: Kept, peer: NodeId, request: NodeRequest, call: 
 }
 
 /**
- * Delivers the folder to a peer. The peer has the copy on disk if the answer has no `why`. Never rejects.
- * @param byContent compare the content of files, and not only their size and time.
+ * What a copy compares. `changes` and `unsure` send only the changes if they are known, and else compare all content, as `all` does.
+ * Release 0.5.0 always gets the whole folder; with `changes`, only sizes and times are compared for it.
  */
-export async function deliver(
-  kept: Kept,
-  peer: NodeId,
-  stamp: Stamp,
-  byContent: boolean,
-  call: Call,
-  tries = tornTries,
-): Promise<KeepAnswer> {
+export type Extent = 'changes' | 'unsure' | 'all'
+
+/** Delivers the folder to a peer. The peer has the copy on disk if the answer has no `why`. Never rejects. */
+export async function deliver(kept: Kept, peer: NodeId, stamp: Stamp, extent: Extent, call: Call): Promise<KeepAnswer> {
   const why = whyNoSsh(kept)
   if (why !== undefined) return { why }
-  const beganMs = Date.now()
-  const ran = await run(kept, peer, call, 'rsync', [
-    ...rsyncOptions,
-    ...(byContent ? ['--checksum'] : []),
-    `--rsh=ssh ${sshOptions(kept, peer).join(' ')}`,
-    `--rsync-path=${commandFor(kept, { verb: 'offer', stamp })}`,
-    `${kept.path}/`,
-    `${peer}::copy/`,
-  ])
-  if (!isCopied(ran)) return answerOf(ran)
-  const torn = await whyTorn(kept.path, beganMs).catch((error: Error) => error)
-  if (torn instanceof Error) return { why: torn.message }
-  if (torn === undefined) return ask(kept, peer, { verb: 'commit', stamp }, call)
-  return tries > 1 ? deliver(kept, peer, stamp, true, call, tries - 1) : { why: torn }
+  const changes = changesOf(kept)
+  const isOld = needsWholeCopies(kept.host.cluster?.releaseOf?.(peer))
+
+  const rsync = (request: NodeRequest, options: readonly string[]): Promise<Ran> =>
+    run(kept, peer, call, 'rsync', [
+      ...[...rsyncOptions, '--quiet', ...options],
+      `--rsh=ssh ${sshOptions(kept, peer).join(' ')}`,
+      `--rsync-path=${commandFor(kept, request)}`,
+      `${kept.path}/`,
+      `${peer}::copy/`,
+    ])
+
+  async function send(base: Base | undefined, tries: number): Promise<KeepAnswer> {
+    const { mark, files, folders, bytes } = await accepted(kept, 'folder')
+    const paths = isOld ? undefined : changes.since(base?.mark, 'folder')
+    const offer = { stamp, id: randomUUID(), size: { files, folders, bytes } }
+    const request: NodeRequest =
+      base && paths ? { verb: 'amend', ...offer, base: base.name } : { verb: 'offer', ...offer }
+    const ran = isOld
+      ? await rsync(request, extent === 'changes' && tries === mostTries ? ['--fsync'] : ['--fsync', '--checksum'])
+      : await withPaths(kept, paths, options => rsync(request, options))
+    if (!isCopied(ran)) {
+      const refusal = answerIn(ran.output)
+      if (paths === undefined || refusal?.holding || (!refusal && isOfSsh(ran))) return answerOf(ran)
+      // rsync fails if a service removes a folder on the way to a path. The next list names that folder.
+      return refusal || tries === 1 ? send(undefined, tries) : send(base, tries - 1)
+    }
+    await accepted(kept, 'folder')
+    const spoiled = whySpoiled(kept, changes, mark, paths)
+    if (spoiled !== undefined) return tries > 1 ? send({ name: offer.id, mark }, tries - 1) : { why: spoiled }
+    // If the folder has changed meanwhile, another node may have got other files for the same stamp.
+    const name = changes.changedAt() <= mark ? changes.contentName() : offer.id
+    const answer = await ask(kept, peer, { verb: 'commit', stamp, id: offer.id, name }, call)
+    if (answer.why === undefined) changes.shared.set(peer, { name, mark })
+    return answer
+  }
+
+  const base = extent === 'all' ? undefined : changes.shared.get(peer)
+  return send(base, mostTries).catch((error: Error) => ({ why: error.message }))
 }
+
+const isOfSsh = ({ end, output }: Ran): boolean =>
+  end.by !== 'exit' || end.code === 255 || failures.some(([pattern]) => pattern.test(output))
 
 /** Messages of ssh, each with its meaning and what to do. */
 const failures: readonly (readonly [RegExp, string])[] = [

@@ -15,15 +15,18 @@ import {
   stampAbove,
   stampAtStart,
 } from '../../resources/keptCopy.ts'
+import { accepted, changesOf } from './changes.ts'
 import type { Kept } from './folder.ts'
+import { claimIncoming, fillIncoming, withIncoming } from './incoming.ts'
 import { missedBy, readMissed } from './missed.ts'
 import { foreignText, type Receiver } from './receiver.ts'
 import type { KeepAnswer } from './requests.ts'
-import { copyHere, saveCopy, savedCopies } from './savedCopies.ts'
+import { growth, whyNoRoom } from './room.ts'
+import { saveCopy, savedCopies, withSavedCopies } from './savedCopies.ts'
 import { scan } from './scan.ts'
 import { isAlive } from './sender.ts'
 import { ask, askLimitMs, type Call } from './ssh.ts'
-import { exchange, incomingOf, locked, readRecord, recover, runningFile, stampFolder } from './store.ts'
+import { exchange, locked, readRecord, recover, runningFile, stampFolder } from './store.ts'
 
 export interface PeerState extends KeepAnswer {
   readonly peer: NodeId
@@ -126,7 +129,7 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
     refuseEmptyStart(kept, own, states)
     await mkdir(path, { recursive: true, mode: 0o755 })
     // Only this first start refuses unsuitable content. If later starts did, a folder that has grown would start on no node.
-    if (own.isForeign) await saveCopy(kept, 'original')
+    const unsaved = own.isForeign ? await saveCopy(kept, 'original') : undefined
     const last = (await readRecord(kept))?.stamp
     const stamp = stampAtStart(last, host.cluster?.ownEpoch(kept.group), self, Date.now())
     // Without a base, the other nodes save their copies before this one replaces them.
@@ -138,6 +141,7 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
     if (source !== undefined) host.note(`${kept.resource}: starts with the newer copy from ${source}`)
     const unasked = states.filter(({ holding }) => holding === undefined)
     return [
+      ...(unsaved === undefined ? [] : [unsaved]),
       ...unasked.map(
         ({ peer, why }) => `started without knowing whether ${peer} has a newer copy of ${path} (${peer}: ${why})`,
       ),
@@ -148,6 +152,9 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
   })
 }
 
+const alone = <T>(kept: Kept, work: () => Promise<T>): Promise<T> =>
+  withIncoming(kept, () => locked(kept, () => withSavedCopies(kept, work)))
+
 /**
  * Makes a saved copy the newest copy of the cluster; `current` does that with the folder as it is. The other nodes get it at the
  * next start. Rejects while the group runs, because its programs would go on with the old files.
@@ -155,7 +162,7 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
 export async function restore(kept: Kept, name: string, receiver: Receiver): Promise<KeepAnswer> {
   const { host, path, self, group } = kept
   const states = await askPeers(kept, 'check')
-  return locked(kept, async () => {
+  return alone(kept, async () => {
     const own = await recover(kept)
     const saved = (await savedCopies(kept)).find(copy => copy.name === name)
     if (saved === undefined && name !== 'current')
@@ -170,12 +177,16 @@ export async function restore(kept: Kept, name: string, receiver: Receiver): Pro
     const stamp = stampAbove(newest(known), self, Date.now())
     if (saved === undefined) {
       await mkdir(path, { recursive: true, mode: 0o755 })
-      await scan(path)
+      await accepted(kept, 'folder', 'all')
       await stampFolder(kept, stamp, false)
     } else {
       if (own.isForeign) return { why: foreignText(kept, self) }
       await receiver.abort()
-      await copyHere(kept, saved.path, incomingOf(kept))
+      await claimIncoming(kept)
+      const more = growth(await scan(saved.path), await changesOf(kept).look('incoming'))
+      const noRoom = await whyNoRoom(kept, `the copy "${name}"`, more)
+      if (noRoom !== undefined) return { why: noRoom }
+      await fillIncoming(kept, saved.path)
       await exchange(kept, stamp, true)
     }
     return {

@@ -2,7 +2,7 @@
  * The copy of a kept folder on this node, and its record. A new copy is written to `incoming` in the store, and exchanged with the
  * folder when it is complete and on disk. The old folder becomes the next `incoming`, so that only changes have to be sent.
  */
-import { constants, lstat, mkdir, open, readdir, readFile, rename } from 'node:fs/promises'
+import { constants, lstat, mkdir, open, opendir, readFile, rename } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import * as v from 'valibot'
 import { printable } from '../../common/untrustedText.ts'
@@ -11,9 +11,10 @@ import { writeDurably } from '../../system/durableFiles.ts'
 import { oneAtATime } from '../../system/oneAtATime.ts'
 import { runBriefly } from '../../system/program.ts'
 import { parseJson } from '../../system/storedFile.ts'
-import { type Folder, type Kept, whyUnusable } from './folder.ts'
+import { accepted, changesOf } from './changes.ts'
+import { type Folder, incomingOf, type Kept, whyUnusable } from './folder.ts'
 import { StampSchema } from './requests.ts'
-import { ifGone, scan } from './scan.ts'
+import { ifGone } from './scan.ts'
 
 const RecordSchema = v.object({
   stamp: StampSchema,
@@ -36,9 +37,13 @@ export const locked = <T>({ path }: Folder, work: () => Promise<T>): Promise<T> 
 export const runningFile = ({ id }: Folder): string => `keep-${id}.runs`
 export const isRunning = (kept: Kept): boolean => kept.host.sinceBoot.read(runningFile(kept)) !== undefined
 
-export const incomingOf = ({ store }: Folder): string => join(store, 'incoming')
 const inodeOf = async (path: string): Promise<number | undefined> => (await lstat(path).catch(ifGone))?.ino
-export const isEmptyFolder = async (path: string): Promise<boolean> => !(await readdir(path).catch(ifGone))?.length
+
+/** Reads only the first name, because it is asked each second. */
+export async function isEmptyFolder(path: string): Promise<boolean> {
+  const folder = await opendir(path, { bufferSize: 1 }).catch(ifGone)
+  return !(await folder?.read().finally(() => folder.close()))
+}
 
 /** A process of an account may still be inside a former copy, and swap a folder for a link. Unlike Node.js, rm(1) is safe from that. */
 export async function remove(path: string): Promise<void> {
@@ -99,17 +104,19 @@ export async function recover(kept: Kept): Promise<Holding> {
 }
 
 /**
- * Replaces the folder by `incoming`. The caller must have synced `incoming` to disk. If the power fails before the record is
+ * Writes `incoming` to disk, and replaces the folder by it. If the power fails before the record is
  * written, the old copy stays. If it fails later, `recover` completes the exchange.
  * @param saveOld keep the old folder as the saved copy `replaced`.
  */
 export async function exchange(kept: Kept, stamp: Stamp, saveOld: boolean): Promise<void> {
   const incoming = incomingOf(kept)
-  const { folders, isEmpty } = await scan(incoming, kept.path)
-  for (const folder of folders.keys()) await syncFolder(folder)
-  await rename(incoming, join(kept.store, 'next'))
-  await writeRecord(kept, { stamp, inode: folders.get(incoming)!, isEmpty, isOpen: false })
-  await finishExchange(kept, saveOld)
+  await accepted(kept, 'incoming', 'sync')
+  const [{ ino: inode }, isEmpty] = await Promise.all([lstat(incoming), isEmptyFolder(incoming)])
+  await changesOf(kept).exchange(async () => {
+    await rename(incoming, join(kept.store, 'next'))
+    await writeRecord(kept, { stamp, inode, isEmpty, isOpen: false })
+    await finishExchange(kept, saveOld)
+  })
 }
 
 async function finishExchange(kept: Kept, saveOld: boolean): Promise<void> {

@@ -9,6 +9,7 @@ import { copyIdOf, copyOn, isPartnersInvalid, mayConnect } from '../../core/copi
 import type { Event } from '../../core/events.ts'
 import { isFit, successors } from '../../core/hosting.ts'
 import { aloneAnswer, isBehind, recordOf, whyNotSaving } from '../../core/records.ts'
+import { releaseOf } from '../../core/releases.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import { partners } from '../../core/votes.ts'
@@ -36,6 +37,7 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     const peer = state().members.peers.get(node)
     return peer !== undefined && !peer.left && (peer.health === 'up' || peer.health === 'late')
   },
+  releaseOf: node => releaseOf(state(), node),
   deathOf: node => deathOf(state().members.peers.get(node)),
   isLost: node => state().lost.has(node),
   hasLeft: node => state().members.peers.get(node)?.report?.left === true,

@@ -22,7 +22,8 @@ If root cannot log in to the other nodes, exchange the keys by hand:
 
 const aboutPush = `
 The daemon copies each change by itself, at most once a second. Use this command if you must
-know that the other nodes have a change. It returns when they have it on disk.
+know that the other nodes have a change. It compares the content of all files, and returns when
+they have it on disk.
 
 Exit codes: 0 all other nodes have the copy, 1 a node lacks it, 4 the group does not run here.`
 

@@ -7,6 +7,7 @@ import { isProblem } from '../../agents/base/results.ts'
 import { type Folder, readFolder, socketName } from '../../agents/keep/folder.ts'
 import { ageText } from '../../agents/keep/report.ts'
 import { answerIn, type OperatorRequest } from '../../agents/keep/requests.ts'
+import { sizeText } from '../../agents/keep/room.ts'
 import { savedCopies } from '../../agents/keep/savedCopies.ts'
 import { scan } from '../../agents/keep/scan.ts'
 import { readRecord, runningFile } from '../../agents/keep/store.ts'
@@ -33,9 +34,6 @@ export function findFolders(settings: Settings, configDir: string, name: string 
 
 export const runsHere = (folder: Folder, runDir: string): boolean =>
   filesHere.exists(join(runDir, 'agents', runningFile(folder)))
-
-const sizeText = (bytes: number): string =>
-  bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${Math.ceil(bytes / 2 ** 20)} MiB`
 
 /** A table of the copies that this node has of the folder. */
 export async function renderCopies(folder: Folder): Promise<string> {

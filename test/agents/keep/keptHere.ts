@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import type { BindContext } from '../../../src/agents/base/agent.ts'
 import type { Host } from '../../../src/agents/base/host.ts'
+import { changesOf } from '../../../src/agents/keep/changes.ts'
 import { type Folder, type Kept, readFolder } from '../../../src/agents/keep/folder.ts'
 import type { GroupName, NodeId } from '../../../src/common/types.ts'
 import { textFiles } from '../../../src/system/durableFiles.ts'
@@ -17,11 +18,17 @@ export const context: BindContext = {
   directives: new Map(),
 }
 
-export function keptHere(): Kept {
-  const dir = mkdtempSync(join(tmpdir(), 'tandem-keep-'))
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }))
-  const host = { sinceBoot: textFiles(join(dir, 'run')) } as Host
-  return { ...(readFolder([join(dir, 'state')], context) as Folder), host }
+/** @param parent of the temporary folder. */
+export function keptHere(parent = tmpdir()): Kept {
+  const dir = mkdtempSync(join(parent, 'tandem-keep-'))
+  mkdirSync(join(dir, 'run/agents'), { recursive: true })
+  const host = { sinceBoot: textFiles(join(dir, 'run/agents')) } as Host
+  const kept = { ...(readFolder([join(dir, 'state')], context) as Folder), host }
+  onTestFinished(() => {
+    changesOf(kept).end()
+    rmSync(dir, { recursive: true, force: true })
+  })
+  return kept
 }
 
 export function put(path: string, text = ''): void {

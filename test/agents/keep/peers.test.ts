@@ -12,6 +12,7 @@ import { openStore, readRecord } from '../../../src/agents/keep/store.ts'
 import { type ClaimState, claimStates, type NodeId } from '../../../src/common/types.ts'
 import type { Cluster } from '../../../src/core/state.ts'
 import { clusterView } from '../../../src/daemon/resources/clusterView.ts'
+import type { Stamp } from '../../../src/resources/keptCopy.ts'
 import type { Ran } from '../../../src/system/ran.ts'
 import { installed } from '../../madeUpHost/host.ts'
 import { context, keptHere, put } from './keptHere.ts'
@@ -37,7 +38,7 @@ function besideBeta(respond: (request: NodeRequest) => Ran, state: ClaimState, h
   const host: Host = {
     ...kept.host,
     clock: { ...kept.host.clock, nowMs },
-    cluster: clusterView(() => ({ members: { peers: new Map([[beta, peer]]) } }) as unknown as Cluster),
+    cluster: clusterView(() => ({ config: {}, members: { peers: new Map([[beta, peer]]) } }) as unknown as Cluster),
     exists: path => !path.endsWith('ssh_config'),
     alone: (_, work) => work(),
     run,
@@ -120,6 +121,44 @@ test('each change leaves the node a second after the copy before it, and not soo
     await expect.poll(() => copies.at(-1)).toBe(`${text} at ${nowMs}`)
   }
   expect(copies).toHaveLength(3)
+})
+
+test('a node that has restarted gets its whole copy without a change, and not only at the next move', async () => {
+  let nowMs = 0
+  const stamps: Stamp[] = []
+  function respond(request: NodeRequest): Ran {
+    if (request.verb === 'commit') stamps.push(request.stamp)
+    return answers({ holding: { ...idle, stamp: stamps.at(-1) }, lacksBase: request.verb === 'state' })
+  }
+  const kept = besideBeta(respond, 'stopped', 'up', () => nowMs)
+  await openStore(kept)
+  const sender = startSender(kept)
+  onTestFinished(sender.end)
+  const copiesLater = (): number => {
+    nowMs += 1_000
+    return stamps.length
+  }
+  await expect.poll(copiesLater).toBeGreaterThan(1)
+})
+
+test('a node whose copy takes more than two minutes has an old copy', async () => {
+  let nowMs = 0
+  const plain = besideBeta(
+    () => hangs,
+    'stopped',
+    'up',
+    () => nowMs,
+  )
+  const kept = { ...plain, host: { ...plain.host, run: () => new Promise<Ran>(() => {}) } }
+  await openStore(kept)
+  const sender = startSender(kept)
+  onTestFinished(sender.end)
+  const missedLater = (): Stamp | undefined => {
+    nowMs += 10_000
+    return sender.peers[0]!.missed
+  }
+  await expect.poll(missedLater).toBeDefined()
+  expect(nowMs).toBeGreaterThan(120_000)
 })
 
 test('a stall of this process does not cost a stop its last copy', async () => {

@@ -1,8 +1,8 @@
-import { chmodSync, mkdirSync, renameSync, symlinkSync, truncateSync } from 'node:fs'
+import { chmodSync, linkSync, mkdirSync, symlinkSync, truncateSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { expect, test } from 'vitest'
 import { readFolder, whyUnusable } from '../../../src/agents/keep/folder.ts'
-import { scan } from '../../../src/agents/keep/scan.ts'
+import { mostBytes, mostEntries, scan } from '../../../src/agents/keep/scan.ts'
 import { context, keptHere, put } from './keptHere.ts'
 
 const problemOf = (...args: string[]) => (readFolder(args, context) as { problem?: string }).problem
@@ -28,24 +28,36 @@ test.each(['ibdata1', 'main/PG_VERSION', 'a/b/state.db-wal'])('%s is part of a d
   await expect(scan(path)).rejects.toThrow(`${path}/${name} belongs to a database`)
 })
 
-test('256 MiB are the limit', async () => {
+test('5 GB are the limit', async () => {
   const { path } = keptHere()
   put(`${path}/sparse`)
-  truncateSync(`${path}/sparse`, 256 * 2 ** 20)
+  truncateSync(`${path}/sparse`, mostBytes)
   await scan(path)
   put(`${path}/sub/one`, '1')
-  await expect(scan(path)).rejects.toThrow('more than 256 MiB')
+  await expect(scan(path)).rejects.toThrow('more than 5 GB')
 })
 
-test('a scan follows no link, and notices a rename in a subfolder', async () => {
+test('50 000 files are the limit', async () => {
   const { path } = keptHere()
-  put(`${path}/sub/a`)
+  put(`${path}/sub/0`)
+  for (let name = 1; name < mostEntries; name++) linkSync(`${path}/sub/0`, `${path}/sub/${name}`)
+  await scan(path)
+  put(`${path}/one`)
+  await expect(scan(path)).rejects.toThrow('more than 50000 files')
+})
+
+test('a scan follows no link', async () => {
+  const { path } = keptHere()
+  put(`${path}/sub/a`, '12')
   symlinkSync('/usr', `${path}/link`)
-  const before = await scan(path)
-  expect([...before.folders.keys()]).toEqual([path, `${path}/sub`])
-  expect((await scan(path)).fingerprint).toBe(before.fingerprint)
-  renameSync(`${path}/sub/a`, `${path}/sub/b`)
-  expect((await scan(path)).fingerprint).not.toBe(before.fingerprint)
+  expect(await scan(path)).toMatchObject({ files: 2, folders: 1, bytes: 6 })
+})
+
+test('a missing folder, and the copies of another kept folder, are refused', async () => {
+  const { path } = keptHere()
+  await expect(scan(path)).rejects.toThrow('is missing')
+  put(`${path}/ü/.inner.keep/record.json`)
+  await expect(scan(path)).rejects.toThrow(`${path}/ü/.inner.keep holds the copies of another kept folder`)
 })
 
 test('a link is refused, also one that leads to a folder of the host', async () => {

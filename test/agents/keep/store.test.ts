@@ -1,7 +1,7 @@
 import { lstatSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import type { Kept } from '../../../src/agents/keep/folder.ts'
-import { exchange, incomingOf, openStore, recover, stampFolder } from '../../../src/agents/keep/store.ts'
+import { incomingOf, type Kept } from '../../../src/agents/keep/folder.ts'
+import { exchange, openStore, recover, stampFolder } from '../../../src/agents/keep/store.ts'
 import type { Stamp } from '../../../src/resources/keptCopy.ts'
 import { context, keptHere, put } from './keptHere.ts'
 
