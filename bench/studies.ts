@@ -10,6 +10,7 @@ import { measureHarm } from './harm/harm.ts'
 import { pairNames } from './harm/players.ts'
 import { troubles } from './harm/troubles.ts'
 import { idleCost } from './idleCost.ts'
+import { keepCost } from './keepCost.ts'
 import { runManyAddresses, whySlow, wrongOf } from './manyAddresses.ts'
 import { manyGroups } from './manyGroups.ts'
 import { builtCommit, commitOf } from './olderCommit.ts'
@@ -71,6 +72,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
            --protections ${Object.keys(protections).join()} --fence-turn SECONDS|proved; beside --older COMMIT and --pacemaker defaults,token1000
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and the latest release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
+    keepCost: processor time and the outage of a move with keep, 50 000 files against 100; --seconds 60 --runs 10
     setupCopy: time and memory of the copy in tandem setup --disk, 1 000 MB against 100; --runs 3
     databaseCopy: tandem mysql reseed beside the bare tool and --older COMMIT; --pairs ${copiedServers.join()} --runs 3 --gigabytes 10
     oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
@@ -97,6 +99,12 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   harm,
   data,
   status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
+  keepCost: (_, values) =>
+    keepCost(
+      positive({ seconds: '60', ...values }, 'seconds', 3600),
+      positive({ runs: '10', ...values }, 'runs', 100),
+      say,
+    ),
   setupCopy: (_, values) => setupCopy(positive({ runs: '3', ...values }, 'runs', 100)),
   databaseCopy: copyStudy,
   busyLosses: busyStudy(['losses']),
