@@ -2,18 +2,19 @@
  * What this node has of the parts of a group, in a form that nodes can compare. A part is `package NAME`, `path PATH`, `account NAME`, or
  * `login NAME` for an account with its password. The node that runs the group finds them, with `tandem survey`.
  */
+
 import { createHash } from 'node:crypto'
 import { constants, type Stats } from 'node:fs'
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
 import type { Host } from '../agents/base/host.ts'
 import { isWithin } from '../agents/filesystem/line.ts'
-import { newWatcher } from '../agents/keep/watcher.ts'
 import { type Compared, comparedIn, fileOfEachHost, isLeftOver, ofEachServer } from '../common/serviceFiles.ts'
 import type { Group } from '../common/types.ts'
 import { isPrintable } from '../common/untrustedText.ts'
 import type { Settings } from '../config/settings.ts'
 import { inFolderOf, openHeld } from '../system/heldFiles.ts'
+import { type FolderWatcher, watchFolders } from './folderWatcher.ts'
 import {
   accessTo,
   compareWordsOf,
@@ -53,7 +54,7 @@ const readAgainMs = 600_000
 const longestName = 120
 
 interface Tree {
-  readonly watcher: ReturnType<typeof newWatcher>
+  readonly watcher: FolderWatcher
   /** By file: its stamp and its hash. */
   known: ReadonlyMap<string, readonly [string, string]>
   value?: string | undefined
@@ -124,7 +125,7 @@ export function partsReader(
 
   async function pathValue(root: string): Promise<string | undefined> {
     const tree: Tree = trees.getOrInsertComputed(root, () => ({
-      watcher: newWatcher(() => {
+      watcher: watchFolders(() => {
         tree.readAtMs = Number.NEGATIVE_INFINITY
         changed()
       }),

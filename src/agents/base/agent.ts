@@ -216,6 +216,8 @@ export interface DataReport {
   readonly problems: readonly DataProblem[]
   /** What happens to the data if the node that runs the resource dies now. */
   readonly ifDies?: string
+  /** A folder whose changes of the last seconds would be lost then. */
+  readonly copiedLate?: string
   /** Why no other node could take over the database now. A report has either this field or `ifDies`, never both. */
   readonly lacking?: string
   /** Why a planned move would cost clients an outage now. */

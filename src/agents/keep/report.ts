@@ -57,9 +57,7 @@ export function senderReport(kept: Kept, sender: Sender): DataReport {
   return {
     lines: [`${kept.path}: ${refusal === undefined ? copies || 'no other node can run the group' : 'not copied'}`],
     problems: sender.lacksWatches() ? [...problems, lacksWatches(kept)] : problems,
-    ...(old
-      ? { lacking: whyNoTakeover(kept, old.peer, kept.self) }
-      : { ifDies: `changes in ${kept.path} of the last seconds may be lost` }),
+    ...(old ? { lacking: whyNoTakeover(kept, old.peer, kept.self) } : { copiedLate: kept.path }),
   }
 }
 

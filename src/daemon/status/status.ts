@@ -6,6 +6,7 @@ import { exactSpan } from '../../common/duration.ts'
 import { leaseKind, leaseMs, leaseSeconds } from '../../common/lease.ts'
 import { fencedText, pushAdvice } from '../../common/reasons.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
+import { listed } from '../../common/words.ts'
 import { type ShortNames, withShortNames } from '../../config/shortNames.ts'
 import { deadtimeForDelay } from '../../config/timing.ts'
 import { otherLines } from '../../core/changedFiles.ts'
@@ -177,7 +178,10 @@ function withCutWarning(c: Cluster, group: Group, status: GroupStatus): GroupSta
 function withData(status: GroupStatus, { told = new Map() }: StatusFacts): GroupStatus {
   const own = [...told.values()].filter(({ group }) => group === status.name)
   if (own.length === 0) return status
-  const ofData = own.map(({ ifDies }) => (ifDies && status.on.length > 0 ? `; data: ${ifDies}` : '')).join('')
+  const late = own.flatMap(({ copiedLate }) => copiedLate ?? [])
+  const losses = late.length === 0 ? [] : [`changes in ${listed(late)} of the last seconds may be lost`]
+  const fates = status.on.length === 0 ? [] : [...own.flatMap(({ ifDies }) => ifDies ?? []), ...losses]
+  const ofData = fates.map(text => `; data: ${text}`).join('')
   const waits = own.flatMap(one => one.waits ?? [])
   return { ...withRemark(status, ofData), data: own.flatMap(({ lines }) => lines), ...(waits.length > 0 && { waits }) }
 }
