@@ -112,7 +112,7 @@ export const isOfHost = (path: string): boolean => ofHost.test(path)
 
 /** What editors, packages, interpreters and `tandem setup` leave beside a file. */
 export const isLeftOver = (path: string): boolean =>
-  /(~|\.(old|bak|orig|swp|rpm(new|save)|(dpkg|ucf)-\w+))$|(\.before-tandem-[\w.]+|\/__pycache__|\/\.[^/]+\.keep)(\/|$)/.test(
+  /(~|\.(old|bak|orig|swp|rpm(new|save)|(dpkg|ucf)-\w+))$|(\.before-tandem-[\w.~]+|\/__pycache__|\/\.[^/]+\.keep)(\/|$)/.test(
     path,
   )
 

@@ -68,7 +68,7 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
     ...byRoot([...said('program'), ...sites], 'code'),
     // What pip or gem has installed.
     ...byRoot(
-      said('runs').map(path => `/usr/local/lib/${posix.basename(path)}`),
+      said('runs').flatMap(path => /\/(python|ruby)[\d.]*$/.exec(path)?.[0].replace(/^/, '/usr/local/lib') ?? []),
       'code',
     ),
     ...byRoot(

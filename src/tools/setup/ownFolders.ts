@@ -51,12 +51,13 @@ export async function lookAt(
 
 /** Empty for a folder that the group can do without, such as one in which a package keeps its own notes. */
 export function judge(
-  { path, as, isOfAccount, writers, shared, size: [files = 0, bytes = 0, pages = 0] }: Looked,
+  { path, as, account, writers, shared, size: [files = 0, bytes = 0, pages = 0] }: Looked,
   { units, added }: Scope,
   users: readonly Account[],
   isRoot: boolean,
   open: readonly string[],
 ): OwnFolder[] {
+  if (account !== undefined && !users.some(({ name }) => name === account)) return []
   const isOpen = open.some(file => isWithin(file, path))
   const isInVar = /^\/var\/(lib|spool)\//.test(path)
   const mayWrite =
@@ -68,7 +69,18 @@ export function judge(
   const onlyReads = units.every(unit => unitsOf.reading.test(unit)) || added.includes(path) || renewed.includes(path)
   const isDeployed = !isOpen && (onlyReads || (as !== 'state' && !mayWrite))
   if (isDeployed && as !== 'code' && isInVar) return []
-  return [{ path, byRoot: !isOfAccount, isDeployed, isOpen, isCode: as === 'code', isBare: pages === 0, files, bytes }]
+  return [
+    {
+      path,
+      byRoot: account === undefined,
+      isDeployed,
+      isOpen,
+      isCode: as === 'code',
+      isBare: pages === 0,
+      files,
+      bytes,
+    },
+  ]
 }
 
 /**

@@ -37,7 +37,8 @@ export const renewed = ['/etc/letsencrypt', '/var/lib/dehydrated']
 
 export interface Candidate {
   readonly path: string
-  readonly isOfAccount?: boolean
+  /** Its owner, if only an account has named it. */
+  readonly account?: string | undefined
   readonly as?: Mention['as']
 }
 
@@ -159,7 +160,9 @@ export class Places {
       )
         return []
       if (!byRoot)
-        return path.startsWith('/home/') && path.split('/').length === 3 ? [] : { path, as: 'state', isOfAccount: true }
+        return path.startsWith('/home/') && path.split('/').length === 3
+          ? []
+          : { path, as: 'state', account: folder.owner }
       const isProgram = file !== undefined && /^\/(opt|usr\/local)\//.test(real)
       return { path, as: one.as ?? (isProgram ? 'code' : undefined) }
     })
@@ -168,8 +171,9 @@ export class Places {
       .filter(path => ![...moving, ...leftOut].some(folder => isWithin(path, folder)))
       .map(path => {
         const kinds = found.filter(one => isWithin(one.path, path)).map(({ as }) => as)
-        const isOfAccount = found.every(one => one.path !== path || one.isOfAccount)
-        return { path, isOfAccount, as: kinds.includes('state') ? 'state' : kinds.find(Boolean) }
+        const same = found.filter(one => one.path === path)
+        const account = same.every(one => one.account) ? same[0]!.account : undefined
+        return { path, account, as: kinds.includes('state') ? 'state' : kinds.find(Boolean) }
       })
   }
 

@@ -1,7 +1,9 @@
 /** Gives another machine an application: its packages, accounts, settings, folders and jobs. Setup, sync, node add and node replace plan with this. */
+
 import { mostBytes, mostEntries } from '../../agents/keep/scan.ts'
 import { isOlder, settingsOf } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
+import { ownInstaller } from '../../system/installAdvice.ts'
 import { megabytes } from '../../system/progress.ts'
 import { planAccounts } from './accounts.ts'
 import type { Application } from './application.ts'
@@ -22,8 +24,9 @@ import { printedLines, type Step } from './steps.ts'
 import { accountsOf, type Survey } from './survey.ts'
 import { compareVersions } from './versions.ts'
 
-/** What is moved aside gets this ending. */
-export const newEnding = (): string => `.before-tandem-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
+/** What is moved aside gets this ending. The cron of the RHEL family would obey a file without the `~`. */
+export const newEnding = (): string =>
+  `.before-tandem-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}${ownInstaller() === 'dnf' ? '~' : ''}`
 
 /** What users have stored in the databases of these recipes. */
 export const ownDataOn = ({ remote }: Machine, recipes: readonly Recipe[]): Promise<string[]> =>

@@ -216,7 +216,13 @@ export async function editSteps(
       reworded(why => `cannot edit ${listed(files)} on ${here.name}: ${why}`),
     )
   // The copy of the settings may have kept a file under the plain ending.
-  const args = [`${ending}.unedited`, edit.sed, edit.reported?.user ?? '', edit.reported?.usual ?? '', ...files]
+  const args = [
+    ending.replace(/~?$/, '.unedited$&'),
+    edit.sed,
+    edit.reported?.user ?? '',
+    edit.reported?.usual ?? '',
+    ...files,
+  ]
   return (files.length === 0 ? [] : machines).map(({ remote, name }) => ({
     node: name,
     says: `${edit.says} ${listed(files)}`,
