@@ -28,7 +28,7 @@ function differenceOf(part: string, [first, second]: readonly string[], own: str
   if (value === otherValue || !isPrintable(`${name}${own}${other}`)) return []
   const sync = advise(
     toType(`to make ${second} like ${first}`, 'tandem sync'),
-    `if that is meant, write !${name} into the key compare of agents.ini`,
+    'if a difference is meant, write its name with a ! into the key compare of agents.ini',
   )
   const one = (kind: HostDifference['kind'], text: string, advice = sync): HostDifference[] => [
     { part, kind, text, ...advice },

@@ -39,7 +39,7 @@ async function after(change: () => unknown, options = {}) {
 
 test('a changed file is named, with the command that copies it', async () =>
   expect(await after(() => write('pg_hba.conf', 'local all all md5\n'))).toEqual([
-    '/main/pg_hba.conf differs between alpha and beta; to make beta like alpha, type: tandem sync; if that is meant, write !/main/pg_hba.conf into the key compare of agents.ini',
+    '/main/pg_hba.conf differs between alpha and beta; to make beta like alpha, type: tandem sync; if a difference is meant, write its name with a ! into the key compare of agents.ini',
   ]))
 
 test('so are a new file, a link and a package', async () => {
