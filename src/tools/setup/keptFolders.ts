@@ -1,4 +1,5 @@
 /** Sites and certificates follow their group by `keep::`. This file finds out whether they can, and prepares the nodes. */
+
 import { isProblem } from '../../agents/base/results.ts'
 import { readFolder, whyUnusable } from '../../agents/keep/folder.ts'
 import { scan } from '../../agents/keep/scan.ts'
@@ -6,6 +7,7 @@ import { allInOrder } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
+import { megabytes } from '../../system/progress.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { withTrust } from './shell.ts'
@@ -15,7 +17,7 @@ export const keptIn = (words: readonly string[]): string[] =>
   words.flatMap(word => /^keep::(.+?)\/?$/.exec(word)?.[1] ?? [])
 
 /** Why `keep` would refuse this folder of this host. */
-export async function whyNotKept(path: string): Promise<WhyNot> {
+export async function whyNotKept(pair: Pair, path: string): Promise<WhyNot> {
   const context = {
     resource: `keep::${path}`,
     group: '' as GroupName,
@@ -24,13 +26,16 @@ export async function whyNotKept(path: string): Promise<WhyNot> {
   }
   const folder = readFolder([path], context as Parameters<typeof readFolder>[1])
   if (isProblem(folder)) return folder.problem
-  return (
-    (await whyUnusable(folder)) ??
-    scan(path).then(
-      () => undefined,
-      (error: Error) => error.message,
-    )
-  )
+  const size = (await whyUnusable(folder)) ?? (await scan(path).catch((error: Error) => error.message))
+  if (typeof size === 'string') return size
+  const free = `path=$1; while [ ! -e "$path" ]; do path=\${path%/*}; path=\${path:-/}; done; df -B1 --output=avail -- "$path" | tail -n 1`
+  for (const [at, { remote, name }] of pair.entries()) {
+    // A spare copy, a saved copy and some room; the other machine also lacks the folder itself.
+    const needed = (2.5 + at) * size.bytes
+    const [bytes] = await printedLines(remote, free, [path])
+    if (Number(bytes) < needed) return `${name} lacks ${megabytes(needed)} of free space for the copies`
+  }
+  return undefined
 }
 
 async function whyNoKeyOn({ remote, name }: Machine): Promise<WhyNot> {

@@ -69,7 +69,7 @@ export async function placeFolders(
   const asked = (flags.keep ?? []).map(withoutSlash)
   const noKey = asked.length + application.folders.length === 0 ? undefined : await whyNoKey(pair)
   for (const path of asked) {
-    const why = noKey ?? (await whyNotKept(path))
+    const why = noKey ?? (await whyNotKept(pair, path))
     if (why !== undefined) throw failure`--keep ${path}: ${why}`
   }
   const left = application.folders.filter(({ path }) => ![...asked, ...onDisk].some(folder => isWithin(path, folder)))
@@ -83,7 +83,7 @@ export async function placeFolders(
   const mayKeep = !flags.deployToBoth && !/^n/i.test(flags.copyConfig ?? '')
   for (const { path, isDeployed, isCode, isBare } of mayKeep ? left : []) {
     if (isBare || !(isDeployed || (isCode && hasNoData)) || onDisk.some(mount => isWithin(mount, path))) continue
-    const why = noKey ?? (await whyNotKept(path))
+    const why = noKey ?? (await whyNotKept(pair, path))
     if (why === undefined) kept.push(path)
     else warn(`${path} does not follow by itself, so type "tandem sync" after each change of it. The reason: ${why}`)
   }
