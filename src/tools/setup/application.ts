@@ -8,7 +8,7 @@ import { allInOrder } from '../../common/failure.ts'
 import { unitsOf } from '../../common/serviceFiles.ts'
 import { type Account, accountsOn, isAdministrator, isPerson } from './accounts.ts'
 import { isWithin, outermost } from './folders.ts'
-import { findJobs, type Job } from './jobs.ts'
+import { findJobs, isGuarded, type Job } from './jobs.ts'
 import type { Machine } from './machine.ts'
 import { judge, lookAt, type OwnFolder } from './ownFolders.ts'
 import { belongingsOf, type Installation, installationOn } from './packageGraph.ts'
@@ -107,7 +107,7 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   await places.follow(1, ofJobs, 'files')
   const named = await owners([
     ...places.files(),
-    ...candidates.map(({ path }) => path).filter(path => renewed.includes(path)),
+    ...[...moving, ...candidates.map(({ path }) => path)].filter(path => renewed.includes(path)),
   ])
   belongings = belongingsOf(installation, { ...uses, named }, ownUnits)
 
@@ -131,7 +131,12 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   const logsIn = (one: Account): boolean => checksPasswords && isPerson(one) && one.hash !== '' && !isAdministrator(one)
   const clients = said('client', ofUnknown)
   const isWanted = (path: string): boolean => ![...moving, ...leftOut].some(folder => isWithin(path, folder))
-  const settings = [...belongings.settings, ...places.settings(belongings), ...(await addedToSites(machine, sites))]
+  const settings = [
+    ...belongings.settings,
+    ...places.settings(belongings),
+    ...(await addedToSites(machine, sites)),
+    ...jobs.filter(isGuarded).flatMap(({ files }) => files),
+  ]
   const needed = places.named(belongings).filter(({ path }) => isWanted(path))
   const ofRoot = needed.filter(({ byRoot }) => byRoot).map(({ path }) => path)
   const warnings = [

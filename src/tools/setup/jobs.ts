@@ -21,6 +21,9 @@ export interface Job {
   readonly service?: string | undefined
 }
 
+/** Whether it asks where the group runs, so that each node may have it. */
+export const isGuarded = ({ lines, service }: Job): boolean => lines.length === 0 && service === undefined
+
 const isTimer = (name: string): boolean => name.endsWith('.timer')
 
 /** The timers that renew the certificates in a folder. */
