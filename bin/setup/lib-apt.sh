@@ -3,7 +3,7 @@ apt_get() { DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -q -y -
 
 scraps='' pins=''
 # FILE: it is removed when this script ends.
-scrap() { scraps="$scraps $1"; trap 'rm -rf ${dir:+"$dir"} $scraps' EXIT; }
+scrap() { scraps="$scraps $1"; trap 'rm -rf $scraps' EXIT; }
 
 # NAME=VERSION...: apt prefers these versions, if it finds them. A priority below 1000 downgrades nothing.
 pin() {

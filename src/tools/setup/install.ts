@@ -151,7 +151,14 @@ function apt(remote: Remote, wanted: Wanted, options: readonly string[], mayUpda
   const first = mayUpdate ? `${install} 2>/dev/null && exit; apt_get update >/dev/null 2>&1 || true` : ''
   // apt prints the unmet dependencies on stdout.
   const last = `said=$(${install} 2>&1) || { echo "$said" | grep -E '^E: |Depends: |^dpkg: ' | head -5 >&2; exit 1; }; printf '%s\\n' "$said"`
-  return withPackages(remote, wanted, 'apt', `${shell('lib-apt')}${before}${quiet}${first}\n${last}`, options)
+  const received = wanted.own?.content ? 'scrap "$dir"\n' : ''
+  return withPackages(
+    remote,
+    wanted,
+    'apt',
+    `${shell('lib-apt')}${received}${before}${quiet}${first}\n${last}`,
+    options,
+  )
 }
 
 /** The packages that dpkg knows, each with its state, such as `installed` or `config-files`. */
