@@ -63,6 +63,7 @@ async function type(flags: object = {}, at?: Break) {
   }
   const remoteOf = (host: StandIn): Remote => ({
     name: host.name,
+    stream: host.stream,
     close() {},
     async run(argv, options) {
       if (state === 'dead') return never

@@ -78,6 +78,7 @@ async function type(flags: object = {}, at?: Break, meanwhile?: string) {
   const never = new Promise<Result>(() => {})
   const remoteOf = (host: StandIn): Remote => ({
     name: host.name,
+    stream: host.stream,
     close() {},
     async run(argv, options) {
       if (isOff) return never

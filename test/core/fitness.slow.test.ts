@@ -140,7 +140,8 @@ describe('on three nodes with each combination of faults', () => {
         const { why } = moveTo(node)
         if (why !== undefined && !names(why, node, has[node]!)) return why
         const takeover = statusOn(trio, alpha).takeover!
-        const isPromised = statusOn(trio, alpha).couldStartOn.includes(node)
+        // A take-over tries a node that lacks parts, but an order would give up a whole service for that.
+        const isPromised = statusOn(trio, alpha).couldStartOn.includes(node) && !has[node]!.includes('lacksParts')
         if (why !== undefined && isPromised && !why.endsWith('try again in a few seconds')) return why
         if (
           why === undefined &&

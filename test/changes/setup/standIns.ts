@@ -8,8 +8,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { execa } from 'execa'
-import { limited } from '../../../src/remote/remote.ts'
+import { limited, type RunOptions } from '../../../src/remote/remote.ts'
 import { runProgram } from '../../../src/system/runProgram.ts'
+import { streamProgram } from '../../../src/system/streaming.ts'
 import { systemctl } from '../../hosts/systemctl.ts'
 
 export const forStandIns = ['root', 'util-linux', 'mount', 'iproute2', 'e2fsprogs', 'rsync', 'drbd-utils']
@@ -115,10 +116,8 @@ export async function openStandIn(name: 'alpha' | 'beta', megabytes = 64, number
   }
   const enter = ['nsenter', '-t', `${holder.pid}`, '--mount', '--uts', '--net']
   let count = 100_000
-  const run = (
-    argv: readonly string[],
-    { input, timeoutMs = 60_000 }: { input?: string | Buffer; timeoutMs?: number } = {},
-  ) => runProgram([...enter, 'sh', '-c', write, 'sh', `${count++}`, confirmedPath, ...limited(argv, timeoutMs)], input)
+  const run = (argv: readonly string[], { input, timeoutMs = 60_000 }: RunOptions = {}) =>
+    runProgram([...enter, 'sh', '-c', write, 'sh', `${count++}`, confirmedPath, ...limited(argv, timeoutMs)], input)
   async function sh(script: string) {
     const { code, stdout, stderr } = await runProgram([...enter, ...limited(['sh', '-c', script], 600_000)])
     if (code !== 0) throw new Error(`${name}: ${script}: exit code ${code}\n${stdout}${stderr}`)
@@ -127,6 +126,7 @@ export async function openStandIn(name: 'alpha' | 'beta', megabytes = 64, number
   return {
     name,
     run,
+    stream: (argv: readonly string[]) => streamProgram([...enter, ...limited(argv, 600_000)]),
     sh,
     close,
     /** After a power cut. */

@@ -8,7 +8,7 @@ import { runProgram } from '../../../src/system/runProgram.ts'
 import type { Machine } from '../../../src/tools/setup/machine.ts'
 import { findNeeds, surveyPaths } from '../../../src/tools/setup/needs.ts'
 import type { Pair } from '../../../src/tools/setup/networks.ts'
-import { copySettingsSteps } from '../../../src/tools/setup/serviceSettings.ts'
+import { planCopy } from '../../../src/tools/setup/serviceSettings.ts'
 import { script } from '../../../src/tools/setup/steps.ts'
 import { joinSurveys, type Survey } from '../../../src/tools/setup/survey.ts'
 import { needs } from '../../needs.ts'
@@ -120,7 +120,7 @@ describe('the other machine', needs('root', 'util-linux', 'mount'), () => {
       ask: async () => 'yes',
       warn() {},
     }
-    expect(await copySettingsSteps([alpha, small], ['/etc/shop'], wishes)).toMatchObject([
+    expect((await planCopy([alpha, small], ['/etc/shop'], wishes)).steps).toMatchObject([
       { says: expect.stringContaining('copy /etc/shop') },
     ])
   })

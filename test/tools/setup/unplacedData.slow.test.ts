@@ -113,7 +113,7 @@ test.each([
 
 describe('drbd.service', () => {
   test('is disabled on both machines before the resource is made', async () => {
-    const { out } = await plan({ service: ['mariadb'], disk: ['/dev/vdb'], personDecides: true })
+    const { out } = await plan({ service: ['mariadb'], disk: ['/dev/vdb'], personDecides: true, verbose: true })
     expect(out.match(/disable drbd\.service|make the DRBD resource/g)).toEqual(
       ['alpha', 'beta'].flatMap(() => ['disable drbd.service', 'make the DRBD resource']),
     )
