@@ -166,6 +166,8 @@ const steps = [
   'beta: add "10.0.0.1 alpha"',
   'alpha: change the address of beta',
   'beta: move the original /srv/orders and /srv/shop',
+  'beta: let apt update',
+  'alpha: let apt update',
   'beta: write drbd.conf',
   'beta: make the DRBD resource',
   'alpha: write r0.res',

@@ -170,6 +170,8 @@ const steps = [
   'alpha: make the DRBD resource',
   'alpha: make a file system',
   'alpha: copy /srv/shop',
+  'beta: let apt update',
+  'alpha: let apt update',
   'alpha: see that no other program',
   'beta: check the files',
   'alpha: stop shop',

@@ -82,8 +82,8 @@ echo "of $4" >/etc/shop/shop.conf; echo "old data of $4" >/srv/shop/orders/old; 
 : >/etc/units/shop; : >/run/units/shop
 echo ready; exec cat`
 
-/** All records have one size, so only its time shows that the file `last` has changed. */
-const write = `if [ -e /run/units/shop ] && echo "$1" >>/srv/shop/records; then echo "$1" >/srv/shop/last; echo "$1" >>"$2"; fi
+/** All records have one size, so only its time shows that the file `last` has changed. Two commands may come at once. */
+const write = `if [ -e /run/units/shop ] && flock 9 && echo "$1" >>/srv/shop/records; then echo "$1" >/srv/shop/last; echo "$1" >&9; fi 9>>"$2"
 shift 2; exec "$@"`
 
 const boot = `umount /run/tandem-setup/disk /srv/shop 2>/dev/null
