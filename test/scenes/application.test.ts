@@ -38,6 +38,24 @@ describe('an application', { ...needs(...forRecipes), timeout: 1_800_000 }, () =
     await cluster.expectWords()
   })
 
+  test('the homes of the users of a service are its data, also that of a later user', async () => {
+    const cluster = await open(services.ftp)
+    const { alpha, beta, must } = cluster
+    expect(await must(alpha, `tandem setup beta --address ${address} --service vsftpd --yes`, 4)).toContain(
+      'can write to /home/anna',
+    )
+    await must(alpha, cluster.setupLine)
+    await alpha.run('useradd -m bob; echo bob:other | chpasswd')
+    expect(await must(alpha, 'tandem sync --yes')).toMatch(/can write to \/home\/bob, which\s+nothing\s+replicates/)
+    await alpha.run('echo letter >/home/bob/letter')
+    await cluster.untilStatus(
+      beta,
+      'the letter',
+      ({ causes }) => causes.some(({ text }) => text.includes('/home/bob/letter')),
+      90_000,
+    )
+  })
+
   test('the second server keeps its own things, and stays like the first through changes, updates and its replacement', async () => {
     const cluster = await open(services.wordpress)
     const { alpha, beta, gamma, must } = cluster

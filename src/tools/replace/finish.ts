@@ -70,7 +70,7 @@ export async function offerTrial(pair: Pair, session: SetupSession): Promise<voi
   const outline = await attempt(outlineOf(here, undefined))
   if (outline instanceof Failure)
     return session.terminal.out(
-      `${wrap(`The service is not tried on ${there.name}: ${outline.message}`, 96).join('\n')}\n`,
+      `${wrap(`The service is not tried on ${there.name}: ${outline.message.replace('\n', '. ')}`, 96).join('\n')}\n`,
     )
   await prove(pair, { hosts: [{ name: there.name, target: session.target }], outline }, session)
 }

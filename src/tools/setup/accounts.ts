@@ -97,7 +97,10 @@ export async function planAccounts(
   const passwords = missing.some(logsIn) ? `, with the passwords that people have on ${here.name}` : ''
   return {
     steps: [
-      ...step(missing, `see that it has the accounts of ${listed(names(missing))}${passwords}`),
+      ...step(
+        missing,
+        `create ${missing.length === 1 ? 'the account' : 'the accounts'} ${listed(names(missing))}, unless a package has done that${passwords}`,
+      ),
       ...step(changed, `give ${listed(names(changed))} the password that is set on ${here.name}`),
     ],
     missing: names(missing),

@@ -36,7 +36,6 @@ export interface AnswerFlags extends DataFlags {
   readonly service: readonly string[]
   readonly check?: string
   readonly data?: string
-  readonly name?: string
   readonly with?: readonly string[]
   readonly without?: readonly string[]
   readonly keep?: readonly string[]

@@ -96,6 +96,24 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
       places.texts(belongings).filter(path => !askedByRecipe.test(path)),
     )
 
+  const accounts = isEmpty(scope) ? [] : await accountsOn(machine)
+  const { checksPasswords } = belongings
+  const logsIn = (one: Account): boolean => checksPasswords && isPerson(one) && one.hash !== '' && !isAdministrator(one)
+  const clients = said('client', ofUnknown)
+  // Such a service works with the rights of each client. Mail servers and Samba say themselves where.
+  const usesHomes = said('homes', ofUnknown).length > 0 || (actsAsRoot(ofUnknown) && !units.some(hasOwnPlaces))
+  const people = usesHomes ? accounts.filter(one => logsIn(one) || (isPerson(one) && clients.includes(one.name))) : []
+  const homes =
+    people.length === 0
+      ? []
+      : await printedLines(
+          remote,
+          sortHomes,
+          people.map(({ home }) => home),
+          patient,
+        )
+  await places.add(byRoot(said('home', homes), 'state'))
+
   const candidates = places.folders(web)
   const jobs = await findJobs(machine, installation, units, [
     ...sites,
@@ -111,12 +129,10 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   ])
   belongings = belongingsOf(installation, { ...uses, named }, ownUnits)
 
-  const accounts = isEmpty(scope) ? [] : await accountsOn(machine)
   const uids = said('process').map(line => line.split(' ') as [string, string])
   const users = accounts.filter(({ name, uid }) => web.users.includes(name) || uids.some(([, one]) => one === `${uid}`))
   const looked = await lookAt(machine, candidates, [...moving, ...leftOut])
   const folders = looked.flatMap(one => judge(one, scope, users, actsAsRoot(ofUnknown), open))
-  const { checksPasswords } = belongings
   const onDisks = checksPasswords
     ? await lookAt(
         machine,
@@ -128,8 +144,6 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   const owning = [...looked.filter(({ path }) => folders.some(one => one.path === path)), ...onDisks].flatMap(
     ({ owners }) => owners,
   )
-  const logsIn = (one: Account): boolean => checksPasswords && isPerson(one) && one.hash !== '' && !isAdministrator(one)
-  const clients = said('client', ofUnknown)
   const isWanted = (path: string): boolean => ![...moving, ...leftOut].some(folder => isWithin(path, folder))
   const settings = [
     ...belongings.settings,
@@ -140,10 +154,12 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   const needed = places.named(belongings).filter(({ path }) => isWanted(path))
   const ofRoot = needed.filter(({ byRoot }) => byRoot).map(({ path }) => path)
   const warnings = [
-    ...said('login', ofUnknown).map(
-      home =>
-        `${home} has mail, but also keys for ssh, so it stays on this host. Move that mail to /var/mail or another folder`,
-    ),
+    ...said('login', [...ofUnknown, ...homes])
+      .filter(isWanted)
+      .map(
+        home =>
+          `the service can write to ${home}, which stays on this host, because it has keys for ssh. Keep the files or the mail of that user in another folder`,
+      ),
     ...places
       .chosenSites(web)
       .map(
@@ -181,13 +197,21 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   }
 }
 
+const hasOwnPlaces = (unit: string): boolean => unitsOf.mail.test(unit) || unitsOf.samba.test(unit)
+
+/** Keys for ssh must work on the waiting node too. */
+const sortHomes = 'for home; do if [ -e "$home/.ssh" ]; then echo "login $home"; else echo "home $home"; fi; done'
+
+const askSamba = `pdbedit -L 2>/dev/null | sed 's/:.*//; s/^/client /'
+[ "$(testparm -s --section-name=homes --parameter-name='read only' 2>/dev/null)" != No ] || echo homes writable`
+
 /** The services without a recipe that finds their data. A table adds what their settings do not name. */
 async function askUnknown({ remote }: Machine, units: readonly string[]): Promise<string[]> {
   const unknown = units.filter(unit => !knowsItsData(unit))
   const scripts = [
     shell('ask-processes'),
     ...(unknown.some(unit => unitsOf.mail.test(unit)) ? [shell('ask-mail'), 'echo process mail 0'] : []),
-    ...(unknown.some(unit => unitsOf.samba.test(unit)) ? [`pdbedit -L 2>/dev/null | sed 's/:.*//; s/^/client /'`] : []),
+    ...(unknown.some(unit => unitsOf.samba.test(unit)) ? [askSamba] : []),
   ]
   return unknown.length === 0 ? [] : printedLines(remote, scripts.join('\n'), unknown, patient)
 }

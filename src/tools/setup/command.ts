@@ -52,7 +52,7 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     .option('--service <name>', 'a service that moves with the address, or none; can be repeated', repeatable, [])
     .option(
       '--check <check>',
-      'a health check: tcp://HOST:PORT, a URL, "command PROGRAM ARGUMENTS", or none. Without --service, the address follows a service that runs on both machines; otherwise it checks the last service; default: one for the port of that service',
+      'a health check: tcp://HOST:PORT, a URL, "command PROGRAM ARGUMENTS", or none. Without --service, the address follows a service that runs on both machines; otherwise it checks the last service; default: one for the port of that service, but with data only for a web server',
     )
     .option(
       '--data <none|yes>',

@@ -8,7 +8,7 @@ import { surveyApplication } from './application.ts'
 import { ofSystem } from './folders.ts'
 import type { Pair } from './networks.ts'
 import { type Ask, matching } from './questions.ts'
-import { recipesOf } from './recipes.ts'
+import { hostNameFor, recipesOf } from './recipes.ts'
 import type { Services } from './services.ts'
 import type { WhyNot } from './steps.ts'
 import type { Keeper } from './unplacedData.ts'
@@ -26,7 +26,11 @@ export interface DataFlags {
   readonly personDecides?: boolean
   readonly prove?: boolean
   readonly data?: string
+  readonly name?: string
 }
+
+/** For folders that cannot hold the others. */
+export const ownMountFor = (group: string): string => `/srv/${hostNameFor(group)}-disk`
 
 interface Protection {
   readonly hasSwitches: boolean
@@ -109,7 +113,10 @@ async function askDisk(
   const [ofRecipe] = recipesOf(areFound ? units : []).flatMap(({ mount }) => mount?.[pair[0].installer] ?? [])
   const scope = { units, added: [], leftOut: [], moving: [] }
   const folders = (first ?? ofRecipe) === undefined ? (await surveyApplication(pair[0], scope)).folders : []
-  const usual = ofRecipe ?? folders.find(({ isDeployed, byRoot }) => byRoot && !isDeployed)?.path
+  const written = folders.filter(({ isDeployed }) => !isDeployed)
+  // A home is one of several, and a folder that an account has chosen gets no mount.
+  const fitting = written.find(({ path, byRoot }) => byRoot && !path.startsWith('/home/'))?.path
+  const usual = ofRecipe ?? fitting ?? (written.length > 0 ? ownMountFor(flags.name ?? 'main') : undefined)
   const mount = await ask({
     about: 'The replicated disk is mounted on a folder. What is in that folder now is copied to the disk.',
     text: 'Folder for the disk',

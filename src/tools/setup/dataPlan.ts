@@ -19,7 +19,7 @@ import { watchdogFacts } from '../../files/watchdogFacts.ts'
 import { megabytes, type ProgressBar } from '../../system/progress.ts'
 import type { SetupAnswers } from './answers.ts'
 import type { Application } from './application.ts'
-import { type DataAnswers, whyNoMount } from './dataAnswers.ts'
+import { type DataAnswers, ownMountFor, whyNoMount } from './dataAnswers.ts'
 import {
   accountsStep,
   awaitCopyStep,
@@ -68,7 +68,7 @@ import { writtenAtOnce } from './ownFolders.ts'
 import type { PlacedAnswers } from './placeFolders.ts'
 import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
-import { hostNameFor, mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
+import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
 import { newEnding, ownDataOn, planSecondNode, type SecondNode, type SettingsTools } from './secondNode.ts'
 import { checkNoPipes, type Edit, editSteps, missingOn } from './serviceSettings.ts'
@@ -408,8 +408,6 @@ const isPlain = (path: string, { folders }: Paths): boolean =>
 
 const isInUse = (path: string, { folders }: Application, paths: Paths): boolean =>
   !isPlain(path, paths) && folders.some(one => isWithin(one.path, path) || isWithin(path, one.path))
-
-const ownMountFor = (group: string): string => `/srv/${hostNameFor(group)}-disk`
 
 async function planDisk(
   { pair, answers, data, network, ending, tools }: Site,

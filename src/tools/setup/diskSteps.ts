@@ -137,6 +137,9 @@ export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, b
 
 const originals = ({ folders, ending }: Aside): string[] => [ending, folders.mount, ...folders.linked]
 
+/** A client or a backup that reads the whole disk fails on this folder of root. fsck makes it again when it needs it. */
+const withoutLostAndFound = `rmdir ${staging}/lost+found 2>/dev/null || :`
+
 /** @param afterCopy scripts that get the folder of the new file system as $1. */
 export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, afterCopy: readonly string[]): Step {
   return {
@@ -147,7 +150,7 @@ export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, afterCopy
       await script(remote, shell('copy-folders'), ['yes', ...copyArgs(disk.folders)], endless)
       await script(
         remote,
-        withTrust([shell('no-users'), `set -- ${staging}`, ...afterCopy].join('\n')),
+        withTrust([shell('no-users'), `set -- ${staging}`, withoutLostAndFound, ...afterCopy].join('\n')),
         originals(disk),
         endless,
       )

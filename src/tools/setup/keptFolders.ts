@@ -26,8 +26,10 @@ export async function whyNotKept(pair: Pair, path: string): Promise<WhyNot> {
   }
   const folder = readFolder([path], context as Parameters<typeof readFolder>[1])
   if (isProblem(folder)) return folder.problem
-  const size = (await whyUnusable(folder)) ?? (await scan(path).catch((error: Error) => error.message))
-  if (typeof size === 'string') return size
+  const why = await whyUnusable(folder)
+  if (why !== undefined) return why
+  const size = await scan(path).catch((error: Error) => error)
+  if (size instanceof Error) return size.message
   const free = `path=$1; while [ ! -e "$path" ]; do path=\${path%/*}; path=\${path:-/}; done; df -B1 --output=avail -- "$path" | tail -n 1`
   for (const [at, { remote, name }] of pair.entries()) {
     // A spare copy, a saved copy and some room; the other machine also lacks the folder itself.

@@ -30,10 +30,12 @@ export function renderPlan([here, there]: Pair, plan: Plan, later: readonly Step
     ])
   const whole = `\n${renderFiles(files)}\n${certificates}${paragraphs([aboutTimes])}${renderSteps(steps)}\n${end(isVerbose ? Number.POSITIVE_INFINITY : 4)}`
   if (isVerbose || whole.split('\n').length <= mostLines) return whole
+  const named = (noun: string, names: readonly string[]): string[] =>
+    names.length === 0 ? [] : [`the ${noun}${names.length === 1 ? '' : 's'} ${few(names, 6)}`]
   const gets = [
-    ...(second.packages.length === 0 ? [] : [`the packages ${few(second.packages, 6)}`]),
+    ...named('package', second.packages),
     ...(second.copied.length === 0 ? [] : [`a copy of ${few(second.copied, 6)}`]),
-    ...(second.accounts.length === 0 ? [] : [`the accounts of ${few(second.accounts, 6)}`]),
+    ...named('account', second.accounts),
   ]
   const line = renderFiles(files.filter(({ path }) => basename(path) === 'haresources'))
   const notable = renderSteps(steps.filter(({ erases, isNotable }) => erases || isNotable))

@@ -37,9 +37,6 @@ export interface Recipe {
   readonly note?: string
 }
 
-/** A backup that reads the whole data folder fails on this folder of root. fsck makes it again when it needs it. */
-const withoutLostAndFound = 'rmdir "$1/lost+found" 2>/dev/null || :'
-
 const postgresql: Recipe = {
   units: unitsOf.postgresql,
   mount: { apt: '/var/lib/postgresql', dnf: '/var/lib/pgsql' },
@@ -48,7 +45,6 @@ const postgresql: Recipe = {
   ownData: 'postgresql-own-data',
   isBinary: true,
   programs: 'psql|pg_(dump|dumpall|basebackup|ctl|ctlcluster|restore)|vacuumdb|reindexdb|pgbackrest|barman|wal-g',
-  afterCopy: withoutLostAndFound,
   note: 'pg_hba.conf decides which clients PostgreSQL lets in. After each later change of its settings, type: tandem sync',
 }
 
@@ -60,7 +56,6 @@ export const mariadb: Recipe = {
   ownData: 'mariadb-own-data',
   isBinary: true,
   programs: '(auto)?mysql(dump|admin|check|backup|pump)?|mariadb(-[a-z]+)?|mariabackup|xtrabackup|mydumper',
-  afterCopy: withoutLostAndFound,
 }
 
 const nagios: Recipe = {

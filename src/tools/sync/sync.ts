@@ -37,9 +37,10 @@ function groupsNamed(names: readonly string[], { settings: { groups } }: ChangeS
   const all = groups.map(({ name }) => name as string)
   const unknown = names.find(name => !all.includes(name))
   if (unknown === undefined) return groups.filter(({ name }) => names.length === 0 || names.includes(name))
-  const meant = closestWord(unknown, all)
+  const having = groups.find(({ resources }) => resources.some(({ name }) => name === unknown))
+  const meant = having?.name ?? closestWord(unknown, all)
   throw new Failure(
-    `there is no group ${unknown}; ${meant ? `did you mean ${meant}?` : `the groups are ${listed(all)}`}`,
+    `there is no group "${unknown}"; ${meant ? `did you mean ${meant}?` : `the groups are ${listed(all)}`}`,
     exit.usage,
   )
 }
@@ -87,7 +88,8 @@ function render({ group, pair: [from, to], second, steps }: Delivery): string {
   const { differing, held } = second
   if (steps.length === 0) return held.length === 0 ? `${group.name}: ${to.name} has all that ${from.name} has.\n` : ''
   const shown = [...differing.slice(0, 10), ...(differing.length > 10 ? [`and ${differing.length - 10} more`] : [])]
-  const files = differing.length === 0 ? '' : `These files differ:\n${shown.map(line => `    ${line}\n`).join('')}`
+  const files =
+    differing.length === 0 ? '' : `These files are new or differ:\n${shown.map(line => `    ${line}\n`).join('')}`
   return `${group.name}, from ${from.name} to ${to.name}:\n${files}${renderSteps(steps)}`
 }
 

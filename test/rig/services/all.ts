@@ -1,3 +1,5 @@
+import { ftp } from './ftp.ts'
+import { ldap } from './ldap.ts'
 import { mail } from './mail.ts'
 import { mediawiki } from './mediawiki.ts'
 import { ownProgram } from './ownProgram.ts'
@@ -5,7 +7,7 @@ import { redis } from './redis.ts'
 import { samba } from './samba.ts'
 import { wordpress } from './wordpress.ts'
 
-export const services = { wordpress, mediawiki, samba, mail, redis, ownProgram }
+export const services = { wordpress, mediawiki, samba, mail, redis, ownProgram, ftp, ldap }
 
 /** One Debian serves all scenes. */
 export const allPackages = [...Object.values(services).flatMap(({ packages }) => packages), 'locales']

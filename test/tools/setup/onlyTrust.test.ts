@@ -23,7 +23,7 @@ const risks = [
 const isRisky = (line: string): boolean =>
   risks.some(risk => risk.test(line.replace(/\b(?:with_rights_of|as_account) .*/, '')))
 
-const inWork = [/\$(work|staging)\b|\$\{workDir\}/, 'only root can enter /run/tandem-setup'] as const
+const inWork = [/\$(work|staging)\b|\$\{(workDir|staging)\}/, 'only root can enter /run/tandem-setup'] as const
 const asServer = [/./, 'the whole script runs as the account of the server'] as const
 const inArchives = [/\$archives\b/, 'a folder from mktemp'] as const
 
@@ -86,10 +86,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'hosts.ts': [/>\/etc\/hosts/, 'a file of the system'],
   'install.ts': [/mktemp -d|usualFolders\.stateDir/, 'a folder from mktemp, and the state folder'],
   'ownPackage.ts': [/mktemp -d|DEBIAN|dpkg-query -L|^mv tandem_\*\.deb tandem\.deb/, 'a folder from mktemp'],
-  'recipes.ts': [
-    /"\$1\/(lost\+found|\.nfs-clients)"/,
-    'on the new disk, while only root can reach it and it follows no link',
-  ],
+  'recipes.ts': [/"\$1\/\.nfs-clients"/, 'on the new disk, while only root can reach it and it follows no link'],
   'record.ts': [/\[setupRecordPath\]/, 'in the state folder'],
   'start.ts': [/^const forget/, 'the state folder'],
   'survey.ts': [/\/etc\/sysctl\.d\/\*/, 'files of the system'],
