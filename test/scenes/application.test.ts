@@ -27,7 +27,7 @@ describe('an application', { ...needs(...forRecipes), timeout: 1_800_000 }, () =
   test.for(Object.keys(services))('%s serves its client after a power cut', async name => {
     const cluster = await open(services[name])
     const { alpha, beta } = cluster
-    await cluster.must(alpha, `${cluster.setupLine} --prove`)
+    expect(await cluster.must(alpha, `${cluster.setupLine} --prove`)).not.toContain('would NOT')
     await cluster.write()
     await cluster.untilCompared(beta)
     await cluster.untilWell(alpha)

@@ -7,17 +7,11 @@ import { goOn, prove } from '../setup/dialogue.ts'
 import type { Pair } from '../setup/networks.ts'
 import { readRecord } from '../setup/record.ts'
 import type { SetupSession } from '../setup/session.ts'
-import { checkStep, fenceTestStep, untilStatus } from '../setup/start.ts'
+import { checkStep, fenceTestStep, forAWhile } from '../setup/start.ts'
 import type { Step } from '../setup/steps.ts'
 import { outlineOf } from '../setup/trial.ts'
 import { advisesReseed } from './database.ts'
 import { groupIn } from './proof.ts'
-
-/** Waits for the condition, but not for long: its failure is left to a later step, or to the status. */
-export function forAWhile([here]: Pair, is: (status: Status) => boolean): Promise<void> {
-  const endMs = performance.now() + 30_000
-  return untilStatus(here.remote, status => (is(status) || performance.now() > endMs ? 'done' : 'not yet'))
-}
 
 export const canTakeOver = (status: Status, node: string, groups: readonly Group[]): boolean =>
   groups.every(({ name }) => {

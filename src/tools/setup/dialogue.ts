@@ -2,8 +2,9 @@
 
 import { existsSync } from 'node:fs'
 import { exit } from '../../common/exitCodes.ts'
-import { failure } from '../../common/failure.ts'
+import { failure, orElse } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
+import type { Status } from '../../protocol/status.ts'
 import { confirm } from '../../remote/questions.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
 import { wrap } from '../../system/terminal.ts'
@@ -22,7 +23,7 @@ import { recipesOf } from './recipes.ts'
 import { hasData, removeRecord, type SetupRecord } from './record.ts'
 import { endGuard } from './services.ts'
 import { barOn, refuseOn, type SetupSession, showStatus } from './session.ts'
-import { askStatus, isSettled } from './start.ts'
+import { askStatus, forAWhile, isSettled } from './start.ts'
 import { renderSteps, runSteps } from './steps.ts'
 import { holderOf, toProve } from './trial.ts'
 
@@ -161,6 +162,10 @@ async function conclude(pair: Pair, record: SetupRecord, session: SetupSession, 
   return prove(pair, record, session, before)
 }
 
+/** For some seconds after a node has returned, the other one may still go on alone, and no take-over is promised. */
+const isPastWitnessVote = ({ nodes = [], groups }: Status): boolean =>
+  !nodes.some(({ witness }) => witness) || groups.every(({ takeover }) => takeover?.promised !== false)
+
 /** Offers the trial and the proofs for a pair with data that runs, and shows its status. */
 export async function prove(
   pair: Pair,
@@ -192,6 +197,7 @@ export async function prove(
       ? 'To see that a fail-over works'
       : `To prove the power switch of ${here.name} too`
   terminal.out(left.length === 0 ? '\n' : `\n${intro}, type:\n${left.map(command => `  ${command}\n`).join('')}\n`)
+  await forAWhile(pair, isPastWitnessVote, 10_000).catch(orElse(undefined))
   await showStatus(flags, terminal)
   if (!isTried) terminal.out(`\nThe service is not tried on ${there.name}. To try it, type:\n  ${toProve(hosts)}\n`)
   return exit.done

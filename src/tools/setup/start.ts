@@ -8,6 +8,7 @@ import { unsafeCodes } from '../../config/rootPrograms.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import { isWell } from '../../views/groupStates.ts'
+import type { Pair } from './networks.ts'
 import { codesOfSettings } from './recipes.ts'
 import { hasState } from './record.ts'
 import { type Step, script, undoneBy } from './steps.ts'
@@ -140,6 +141,12 @@ export async function untilStatus(
     if (verdict === 'failed' || performance.now() > end)
       throw status instanceof Failure ? status : new Failure(sayUnwell(status))
   }
+}
+
+/** Waits for the condition, but not for long: its failure is left to a later step, or to the status. */
+export function forAWhile([here]: Pair, is: (status: Status) => boolean, limitMs = 30_000): Promise<void> {
+  const endMs = performance.now() + limitMs
+  return untilStatus(here.remote, status => (is(status) || performance.now() > endMs ? 'done' : 'not yet'))
 }
 
 /** A node that returns may need long for its resync. */
