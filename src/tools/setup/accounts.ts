@@ -99,7 +99,7 @@ export async function planAccounts(
     steps: [
       ...step(
         missing,
-        `create ${missing.length === 1 ? 'the account' : 'the accounts'} ${listed(names(missing))}, unless a package has done that${passwords}`,
+        `create ${missing.length === 1 ? 'the account' : 'the accounts'} ${listed(names(missing))}${missing.every(isPerson) ? '' : ', unless a package has done that'}${passwords}`,
       ),
       ...step(changed, `give ${listed(names(changed))} the password that is set on ${here.name}`),
     ],

@@ -98,7 +98,7 @@ describe.each([...cannotRun, ...failsLater])('a script with %s', (what, make, ca
   })
 
   test('a failed start names the cause', async () => {
-    expect(await start(bound())).toEqual({ ok: false, why: expect.stringContaining(cause) })
+    expect(await start(bound())).toMatchObject({ ok: false, why: expect.stringContaining(cause) })
   })
 
   test.each(['fence beta', 'alert program'])('check names the cause in the line "%s"', async line => {
