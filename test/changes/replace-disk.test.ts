@@ -104,7 +104,7 @@ async function type(flags: object = {}, at?: Break) {
   return { code, said: `${said.out}${said.err}`, err: said.err, isBroken: state !== 'whole' }
 }
 
-const files = '/etc/ha.d/ha.cf /etc/drbd.d/r0.res /etc/hosts'
+const files = '/etc/ha.d/ha.cf /etc/drbd.d/r0.res /etc/hosts /var/lib/misc/tandem-stand-ins'
 const accounts = 'cat /etc/passwd /etc/group /etc/shop/shop.conf'
 let accountsOfAlpha: string
 
