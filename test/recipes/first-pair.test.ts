@@ -86,7 +86,7 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
     expect(await type('n1', 'tandem drill --yes')).toMatch(/probe \(http:\/\/10.77.0.100\/\).*drill passed/)
     await containers.sh('n2', 'mv /srv/shop/index.html /srv/')
     await says('n1', 'tandem status', /\/srv\/shop exists on n1 but not on n2/)
-    expect(await type('n1', 'tandem drill move --yes')).toMatch(/n2 lacks packages or settings.* exit [14]$/)
+    expect(await type('n1', 'tandem drill move --yes')).toMatch(/shop exists on n1 but not on n2.* exit 4$/)
     expect(await type('n1', 'tandem sync --yes')).toMatch(/copy \/srv\/shop from n1.* exit 0$/)
     await says('n1', 'tandem status', /all well.*web runs on n1/)
   })
