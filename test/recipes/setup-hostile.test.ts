@@ -48,9 +48,10 @@ describe('known attacks', options, () => {
         scene.asAccount('n1', link, time),
       )
       await expectNoHarm(scene, said)
-      expect(code, said).toBe(0)
+      // The file that root has not copied differs, so the drill is refused.
+      expect(code, said).toBe(1)
       expect(said.replace(/\s+/g, ' ')).toMatch(
-        /names \/markers\/file, which postgres cannot read.*\/markers\/open is not copied to beta/,
+        /names \/markers\/file, which postgres cannot read.*\/markers\/open is not copied to beta.*has worked on both nodes.*\/markers\/open differs/,
       )
     }))
 
