@@ -127,6 +127,9 @@ const group = object({
   invalidOn: optional(
     names('The nodes whose copy of its data is invalid, as after a restore from a backup. Absent: none.'),
   ),
+  uncheckedOn: optional(
+    names('The group runs, and these other nodes are still checking whether it runs there too. Absent: none.'),
+  ),
   surplusOn: optional(names('Those of invalidOn whose copy may have writes that the other one lacks. Absent: none.')),
   newestOn: optional(names('The nodes that have gone on without their partner, if there is no record. Absent: none.')),
   allDataOn: optional(

@@ -136,6 +136,7 @@ function groupCauses(
 
   const stop = blocked === undefined ? why : `a stop of ${name} has failed on ${self}: ${blocked}`
   const twice = `${name} might run on both ${listed(on)}`
+  const unchecked = state === 'unknown' && !isDown(group) ? on : group.uncheckedOn
   const alone = `${name} runs, but no other node could take it`
   const found: readonly (Found | false)[] = [
     on.length > 1 && isServing(group) && cause('TWICE', on[0]!, twice, `${name} runs, or might run, on ${listed(on)}`),
@@ -145,7 +146,7 @@ function groupCauses(
     (isDown(group) || runsSick(group)) && down(),
     state === 'halted' && cause('HALTED', owner, undefined, why ?? `${name} is stopped`),
     state === 'alone' && cause('ALONE', owner, alone, group.takeover?.why ?? why),
-    state === 'unknown' && !isDown(group) && cause('UNKNOWN', owner, `${name} is being checked on ${listed(on)}`),
+    unchecked !== undefined && cause('UNKNOWN', owner, `${name} is being checked on ${listed(unchecked)}`),
   ]
   return [
     ...found.filter(one => one !== false),

@@ -36,7 +36,7 @@ export function downText(group: GroupStatus): string {
 
 /** The group runs on one node that is not sick, and another node can take it over. */
 export const isWell = (group: GroupStatus): boolean =>
-  group.state === 'running' && group.on.length < 2 && !runsSick(group) && !group.frozen
+  group.state === 'running' && group.on.length < 2 && !group.uncheckedOn && !runsSick(group) && !group.frozen
 
 export const stateOfGroup = (group: GroupStatus): Status['state'] =>
   isDown(group) || runsSick(group) ? 'down' : isWell(group) && group.answers !== false ? 'ok' : 'degraded'

@@ -3,7 +3,7 @@
 import { type AdviceStep, type Advised, advise, onEach, toType } from '../common/advice.ts'
 import { becauseOf } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
-import type { Group, GroupName, NodeId } from '../common/types.ts'
+import type { Claim, Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { isInvalid } from '../core/copies.ts'
 import { mayHaveMore } from '../core/copyAges.ts'
@@ -57,7 +57,11 @@ export interface GroupSurroundings {
 
 export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings): GroupStatus {
   const { owner, epoch, by, because } = c.groups.get(group.name)!.assignment
-  const on = holders(c, group).filter(node => !isLongSilent(c, node))
+  const held = holders(c, group).filter(node => !isLongSilent(c, node))
+  const heldAs = (state: Claim['state']): NodeId[] => held.filter(node => claimOf(c, group, node)!.state === state)
+  // Each start of tandemd checks all groups. That is no sign of a second copy beside the one that serves.
+  const uncheckedOn = heldAs('running').length > 0 ? heldAs('unknown') : []
+  const on = held.filter(node => !uncheckedOn.includes(node))
   const failedOn = group.homes.filter(node => claimOf(c, group, node)?.failed === true)
   const still = suspendedText(c, group)
   const able = still !== undefined ? undefined : nextNode(c, group, on[0] ?? owner)
@@ -135,6 +139,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     owner,
     state,
     on,
+    ...(uncheckedOn.length > 0 && { uncheckedOn }),
     ...(on.includes(c.config.self) && { runsHere: runsHere(c, group, on, around.nowMs) }),
     ...(isFrozen && { frozen: true }),
     epoch,

@@ -182,7 +182,11 @@ describe('a state folder that is full', () => {
     signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
     startDaemon(testbed, alpha)
-    const sick = await untilStatus(alpha, 'alpha reports itself as sick', seen => peer(seen, 'alpha').state === 'sick')
+    const sick = await untilStatus(
+      alpha,
+      'alpha has checked its groups, and reports itself as sick',
+      seen => peer(seen, 'alpha').state === 'sick' && !seen.causes!.some(({ code }) => code === 'UNKNOWN'),
+    )
     expect(peer(sick, 'alpha').why).toMatch(/state folder cannot be written \(ENOSPC.*takes over no groups/)
     expect(sick.headline).toBe('DEGRADED: alpha is sick')
     const onBeta = await untilStatus(beta, 'beta reports alpha as sick', seen => peer(seen, 'alpha').state === 'sick')

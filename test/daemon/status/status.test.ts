@@ -227,6 +227,14 @@ describe('what a group waits for', () => {
     expect(group(status, web)).toMatchObject({ state: 'running', on: [alpha, beta] })
   })
 
+  test('a restart of tandemd on the waiting node is no outage, and is not well before its first check', () => {
+    const core = wellCore()
+    core.hear({ web: { state: 'unknown' } })
+    const status = statusFrom(core)
+    expect(status).toMatchObject({ severity: 'warning', headline: 'DEGRADED: web is being checked on beta' })
+    expect(group(status, web)).toMatchObject({ state: 'running', on: [alpha], uncheckedOn: [beta] })
+  })
+
   test('before the first check of its resources it may be running, so it does not count as down', () => {
     const core = wellCore()
     core.hear({ db: { state: 'unknown' } }) // tandemd was restarted on beta
