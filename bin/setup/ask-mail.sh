@@ -1,8 +1,5 @@
 # Prints `state FOLDER` for the folders into which Postfix and Dovecot deliver by default, and `home FOLDER` for a home with mail.
-# The key is `login` if that home has keys for ssh, which must work on the waiting node too.
 [ ! -d /var/mail ] || echo state /var/mail
 getent passwd | awk -F: '$3 >= 1000 && $3 < 60000 { print $6 }' | while read -r home; do
-  key=home
-  [ ! -e "$home/.ssh" ] || key=login
-  for name in Maildir mail Mailbox mdbox sdbox; do [ ! -e "$home/$name" ] || { echo "$key $home"; break; }; done
+  for name in Maildir mail Mailbox mdbox sdbox; do [ ! -e "$home/$name" ] || { echo "home $home"; break; }; done
 done

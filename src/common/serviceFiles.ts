@@ -147,6 +147,9 @@ export function choiceIn(path: string, text: string): string | undefined {
 /** Debian keeps a password of each database server in this file. */
 export const fileOfEachHost = 'debian.cnf'
 
+/** The keys for ssh, if the folder is a home. Each host has its own logins. */
+export const keysIn = (folder: string): string[] => (/^\/home\/[^/]+$/.test(folder) ? [`${folder}/.ssh`] : [])
+
 /** A service that is known to keep data, by each name of its units, scripts and agents. */
 export interface DataService {
   /** For bin/setup/look-at-local-data.sh. Missing: only `tandem setup` knows the service. */

@@ -9,7 +9,7 @@ import { lstat, readdir, readFile, readlink } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
 import type { Host } from '../agents/base/host.ts'
 import { isWithin } from '../agents/filesystem/line.ts'
-import { type Compared, comparedIn, fileOfEachHost, isLeftOver, ofEachServer } from '../common/serviceFiles.ts'
+import { type Compared, comparedIn, fileOfEachHost, isLeftOver, keysIn, ofEachServer } from '../common/serviceFiles.ts'
 import type { Group } from '../common/types.ts'
 import { isPrintable } from '../common/untrustedText.ts'
 import type { Settings } from '../config/settings.ts'
@@ -75,6 +75,7 @@ export function partsReader(
     isLeftOver(path) ||
     basename(path) === fileOfEachHost ||
     ofEachServer.test(path) ||
+    keysIn(dirname(path)).includes(path) ||
     [...leftOut, ...moving].some(folder => isWithin(path, folder))
 
   async function contentOf(path: string, facts: Stats): Promise<string> {

@@ -44,9 +44,14 @@ describe('an application', { ...needs(...forRecipes), timeout: 1_800_000 }, () =
     expect(await must(alpha, `tandem setup beta --address ${address} --service vsftpd --yes`, 4)).toContain(
       'can write to /home/anna',
     )
-    await must(alpha, cluster.setupLine)
-    await alpha.run('useradd -m bob; echo bob:other | chpasswd')
+    await alpha.run('install -d -o anna /home/anna/.ssh')
+    expect(await must(alpha, cluster.setupLine, 4)).toContain('--without /home/anna')
+    await must(alpha, `${cluster.setupLine} --mount /home/anna`)
+    await cluster.expectWords()
+    await alpha.run('useradd -m bob; echo bob:other | chpasswd; install -d -o bob /home/bob/.ssh')
     expect(await must(alpha, 'tandem sync --yes')).toMatch(/can write to \/home\/bob, which\s+nothing\s+replicates/)
+    expect(await beta.run('ls -A /home/bob')).not.toContain('.ssh')
+    await cluster.untilWell(alpha)
     await alpha.run('echo letter >/home/bob/letter')
     await cluster.untilStatus(
       beta,

@@ -15,6 +15,7 @@ import {
   askForData,
   type DataAnswers,
   type DataFlags,
+  usualGroup,
   wantsData,
   wantsDisk,
   whyNotForData,
@@ -106,7 +107,7 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
   )
     failIf(whyTwice(services, flags) ?? whyUnplaced(keepers, pair[1].name, flags.database === true))
   const isWeb = !wantsData(flags) && services.units.some(unit => unitsOf.web.test(unit))
-  const group = flags.name ?? (isWeb ? 'web' : 'main')
+  const group = flags.name ?? (isWeb ? 'web' : usualGroup)
   // Other words may name an agent that has a check of its own.
   const last = services.units.find(unit => unit === services.words.findLast(isService))
   // With data, the recipes bring their checks. A web server has none.

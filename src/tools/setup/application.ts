@@ -103,16 +103,12 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   // Such a service works with the rights of each client. Mail servers and Samba say themselves where.
   const usesHomes = said('homes', ofUnknown).length > 0 || (actsAsRoot(ofUnknown) && !units.some(hasOwnPlaces))
   const people = usesHomes ? accounts.filter(one => logsIn(one) || (isPerson(one) && clients.includes(one.name))) : []
-  const homes =
-    people.length === 0
-      ? []
-      : await printedLines(
-          remote,
-          sortHomes,
-          people.map(({ home }) => home),
-          patient,
-        )
-  await places.add(byRoot(said('home', homes), 'state'))
+  await places.add(
+    byRoot(
+      people.map(({ home }) => home),
+      'state',
+    ),
+  )
 
   const candidates = places.folders(web)
   const jobs = await findJobs(machine, installation, units, [
@@ -153,20 +149,12 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   ]
   const needed = places.named(belongings).filter(({ path }) => isWanted(path))
   const ofRoot = needed.filter(({ byRoot }) => byRoot).map(({ path }) => path)
-  const warnings = [
-    ...said('login', [...ofUnknown, ...homes])
-      .filter(isWanted)
-      .map(
-        home =>
-          `the service can write to ${home}, which stays on this host, because it has keys for ssh. Keep the files or the mail of that user in another folder`,
-      ),
-    ...places
-      .chosenSites(web)
-      .map(
-        path =>
-          `the site in ${path} is not copied, because another account than root can choose that folder. To copy it, name it with --with`,
-      ),
-  ]
+  const warnings = places
+    .chosenSites(web)
+    .map(
+      path =>
+        `the site in ${path} is not copied, because another account than root can choose that folder. To copy it, name it with --with`,
+    )
   return {
     survey: joinSurveys([
       web,
@@ -198,9 +186,6 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
 }
 
 const hasOwnPlaces = (unit: string): boolean => unitsOf.mail.test(unit) || unitsOf.samba.test(unit)
-
-/** Keys for ssh must work on the waiting node too. */
-const sortHomes = 'for home; do if [ -e "$home/.ssh" ]; then echo "login $home"; else echo "home $home"; fi; done'
 
 const askSamba = `pdbedit -L 2>/dev/null | sed 's/:.*//; s/^/client /'
 [ "$(testparm -s --section-name=homes --parameter-name='read only' 2>/dev/null)" != No ] || echo homes writable`

@@ -29,6 +29,8 @@ export interface DataFlags {
   readonly name?: string
 }
 
+export const usualGroup = 'main'
+
 /** For folders that cannot hold the others. */
 export const ownMountFor = (group: string): string => `/srv/${hostNameFor(group)}-disk`
 
@@ -116,7 +118,7 @@ async function askDisk(
   const written = folders.filter(({ isDeployed }) => !isDeployed)
   // A home is one of several, and a folder that an account has chosen gets no mount.
   const fitting = written.find(({ path, byRoot }) => byRoot && !path.startsWith('/home/'))?.path
-  const usual = ofRecipe ?? fitting ?? (written.length > 0 ? ownMountFor(flags.name ?? 'main') : undefined)
+  const usual = ofRecipe ?? fitting ?? (written.length > 0 ? ownMountFor(flags.name ?? usualGroup) : undefined)
   const mount = await ask({
     about: 'The replicated disk is mounted on a folder. What is in that folder now is copied to the disk.',
     text: 'Folder for the disk',

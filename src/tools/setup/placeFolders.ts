@@ -7,9 +7,10 @@ import { type Application, surveyApplication } from './application.ts'
 import { serverUnit } from './database.ts'
 import { isWithin } from './folders.ts'
 import { keptIn, whyNoKey, whyNotKept } from './keptFolders.ts'
+import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { missingOn } from './serviceSettings.ts'
-import type { WhyNot } from './steps.ts'
+import { printedLines, type WhyNot } from './steps.ts'
 
 export interface PlacedAnswers extends SetupAnswers {
   readonly application: Application
@@ -78,6 +79,7 @@ export async function placeFolders(
   const isUnplaced = (path: string): boolean =>
     !services.words.some(word => word.split('::').some(part => isWithin(path, part)))
   if (!data?.disk && !hasNoData) failIf(whyUnplaced(written.filter(isUnplaced), there.name, data !== undefined))
+  if (data?.disk) failIf(await whyLogin(here, written))
 
   const kept = [...asked]
   const mayKeep = !flags.deployToBoth && !/^n/i.test(flags.copyConfig ?? '')
@@ -104,6 +106,17 @@ export async function placeFolders(
     kept,
     compared: words,
   }
+}
+
+/** On the disk, keys for ssh would be missing on the waiting node. On one host, the files would be missing after a take-over. */
+async function whyLogin({ remote }: Machine, folders: readonly string[]): Promise<WhyNot> {
+  const find = `for path; do if [ -e "$path/.ssh" ] && getent passwd | awk -F: '$3 >= 1000 { print $6 }' | grep -qxF "$path"; then echo "$path"; fi; done`
+  const homes = await printedLines(remote, find, folders)
+  if (homes.length === 0) return undefined
+  return `the service can write to ${listed(homes)}, where a user also has keys for ssh
+Add one of these options for each such home:
+  --mount ${homes[0]}     move it to the disk; the keys then work only on the node that has the service
+  --without ${homes[0]}   leave it on this host; a take-over comes without its files and mail`
 }
 
 function whyUnplaced(folders: readonly string[], other: string, hasDatabase: boolean): WhyNot {

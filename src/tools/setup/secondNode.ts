@@ -1,7 +1,7 @@
 /** Gives another machine an application: its packages, accounts, settings, folders and jobs. Setup, sync, node add and node replace plan with this. */
 
 import { mostBytes, mostEntries } from '../../agents/keep/scan.ts'
-import { isOlder, settingsOf } from '../../common/serviceFiles.ts'
+import { isOlder, keysIn, settingsOf } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
 import { megabytes } from '../../system/progress.ts'
@@ -118,7 +118,7 @@ export async function planSecondNode(pair: Pair, surveyed: Surveyed, tools: Sett
     ending,
     accounts: accountsOf(survey),
     reported: new Map([...needs.reported].filter(([path]) => further.includes(path))),
-    leftOut: [...moving, ...leftOut].filter(path => path.startsWith('/')),
+    leftOut: [...moving, ...leftOut, ...folders.flatMap(keysIn)].filter(path => path.startsWith('/')),
     replicates: ownData.length > 0,
     changing: jobs.files,
     update,
