@@ -121,7 +121,7 @@ function createLease(options: HostOptions, clock: Clock): Lease | undefined {
     note,
     gate: openGate({ clock, timing, nft, note }),
     openRenewer: onLost =>
-      openRenewer({ runDir, beatDir, isUnit, leaseMs: leaseMs(timing), clock, spawnChild, onLost }),
+      openRenewer({ runDir, beatDir, isUnit, leaseMs: leaseMs(timing), realtime, clock, spawnChild, onLost }),
   })
 }
 

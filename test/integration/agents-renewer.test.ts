@@ -1,7 +1,12 @@
 /** bin/lease with the real kernel: without its manager, killed, frozen, and with what tandem-beat tells it. */
-import { describe, expect, test } from 'vitest'
+import { execFileSync, spawn } from 'node:child_process'
+import { existsSync, mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { nowMs } from '../../src/system/clock.ts'
 import { timesWithLifetime } from '../agents/address/times.ts'
+import { realtime } from '../hosts/observer.ts'
 import { descendantsOf, isAlive, numbersOf } from '../hosts/processes.ts'
 import { sleep } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
@@ -391,4 +396,16 @@ describe('memory', withNft, () => {
     expect(testbed.host.addresses.lockedMemory()).toEqual({ lockedKiB: 0, whyUnlocked: 'Operation not permitted' })
     expect(await pings(v4.address)).toBe(true)
   })
+})
+
+test('a replacement has real-time priority before its first order, so a busy host does not delay its start', async ({
+  skip,
+}) => {
+  skip((await realtime()).length === 0, 'real-time priority is not allowed')
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'tandem-lease-'))
+  const options = ['--run-dir', folder.path, '--beat-dir', folder.path, '--hurry', 'yes']
+  const lease = spawn('unshare', ['-n', 'perl', 'bin/lease', ...options])
+  onTestFinished(() => void lease.kill())
+  await expect.poll(() => existsSync(join(folder.path, 'lease.sock'))).toBe(true)
+  expect(execFileSync('chrt', ['-p', `${lease.pid}`], { encoding: 'utf8' })).toContain('SCHED_RR')
 })

@@ -60,8 +60,11 @@ async function startPair(): Promise<void> {
 
 const tables = () => run(inNetwork(alpha.host.place, ['nft', 'list', 'tables']))
 
-/** Pings the address from the switch. The result ends that, and returns the requests without an answer, and when they were sent. */
-function watchAnswers(): () => Promise<string[]> {
+/**
+ * Pings the address from the switch. The result ends that, and returns the requests without an answer, and when they were sent.
+ * @param steps when each step of the test began.
+ */
+function watchAnswers(steps: readonly (readonly [number, string])[] = []): () => Promise<string[]> {
   const [file, ...args] = inNetwork(testbed.lan, ['ping', '-n', '-D', '-i', '0.02', vip])
   const ping = spawn(file!, args)
   onTestFinished(() => void ping.kill())
@@ -78,7 +81,8 @@ function watchAnswers(): () => Promise<string[]> {
     const all = new Set(answered())
     const timeOf = (seq: number): string => {
       const [, seconds] = new RegExp(`\\[([\\d.]+)].* icmp_seq=${seq} `).exec(output) ?? []
-      return seconds === undefined ? '' : ` after ${new Date(1000 * Number(seconds)).toISOString()}`
+      const [, step] = steps.findLast(([atMs]) => atMs <= 1000 * Number(seconds)) ?? []
+      return seconds === undefined ? '' : ` after ${new Date(1000 * Number(seconds)).toISOString()} ${step ?? ''}`
     }
     return Array.from({ length: Math.max(...all) }, (_, at) => at + 1)
       .filter(seq => !all.has(seq))
@@ -190,9 +194,12 @@ test(
   async () => {
     await startPair()
     expect(log(alpha)).toContain('service addresses have an exact lease of')
-    const [lost, ofBeta] = [watchAnswers(), logFromNow(beta)]
+    const steps: [number, string][] = []
+    const begin = (step: string) => steps.push([Date.now(), `(${step})`])
+    const [lost, ofBeta] = [watchAnswers(steps), logFromNow(beta)]
     const usual = 'keepalive 1\ndeadtime 10\n'
     for (const times of [exact, `${usual}exact_lease off\n`, exact, `${exact}exact_lease off\n`, usual, exact]) {
+      begin(`reload ${steps.length + 1}`)
       for (const node of [alpha, beta]) {
         configure(node, filesWith(times))
         expect((await type(node, 'reload')).code).toBe(0)
@@ -203,11 +210,13 @@ test(
       await outlast([alpha, beta], deadtimeMs)
       await expect.poll(async () => (await tables()).includes('tandem')).toBe(!times.includes('off'))
     }
+    begin('restart of tandemd')
     signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
     await ended(alpha.daemon!)
     await sleep(deadtimeMs)
     startDaemon(testbed, alpha)
     await untilStatus(alpha, 'an answer', () => true)
+    begin('restart of tandem-beat')
     await restartBeat(alpha) // at once, as in an upgrade
     const newBeat = pidOf(alpha, 'beat')!
     signal(newBeat, 'SIGSTOP')
@@ -215,13 +224,16 @@ test(
     signal(newBeat, 'SIGCONT')
     await untilStatus(alpha, 'all is well', well)
     await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(backstop)
+    begin('frozen helpers')
     freeze([nftOfAlpha(), ...renewerOf(alpha)])
     await outlast([alpha, beta], deadtimeMs)
     expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
+    begin('death of beta')
     await powerLoss(testbed, beta)
     await until('beta counts as dead', patienceMs, () => /beta.* is dead/.test(log(alpha)))
     await outlast(alpha, deadtimeMs)
-    expect(await lost(), log(alpha)).toEqual([])
+    const unanswered = await lost()
+    expect(unanswered, `no answer to ${unanswered.slice(0, 5)}\n${log(alpha)}`).toEqual([])
   },
 )
 

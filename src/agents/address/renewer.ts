@@ -62,6 +62,7 @@ export interface RenewerOptions {
   readonly isUnit: boolean
   /** How long an address answers without the program. */
   readonly leaseMs: number
+  readonly realtime: boolean
   readonly clock: Clock
   readonly spawnChild: SpawnChild
   onLost(why: string): void
@@ -74,7 +75,8 @@ const unitStartMs = 300
 /** What a start of the program may take on a busy host. */
 const startMs = 1_000
 
-export function openRenewer({ runDir, beatDir, isUnit, leaseMs, clock, spawnChild, onLost }: RenewerOptions): Renewer {
+export function openRenewer(options: RenewerOptions): Renewer {
+  const { runDir, beatDir, isUnit, leaseMs, realtime, clock, spawnChild, onLost } = options
   // A program that is only slow does less harm than its replacement, as long as the lease leaves time for that.
   const moreMs = Math.max(0, Math.min(leaseMs / 4, startMs) - usualAnswerMs)
   let isClosed = false
@@ -103,15 +105,19 @@ export function openRenewer({ runDir, beatDir, isUnit, leaseMs, clock, spawnChil
     function start(): void {
       let complaint: string | undefined
       isStarting = true
-      spawnChild(ownProgram('lease'), ['--run-dir', runDir, '--beat-dir', beatDir], {
-        line: () => {},
-        complaint: text => (complaint ??= text),
-        ended(why) {
-          // Exit code 0: an earlier process still has the lock.
-          if (why.endsWith('code 0')) isStarting = false
-          else if (socket === undefined) clock.after(20, () => socket ?? end(`does not start (${complaint ?? why})`))
+      spawnChild(
+        ownProgram('lease'),
+        ['--run-dir', runDir, '--beat-dir', beatDir, '--hurry', realtime ? 'yes' : 'no'],
+        {
+          line: () => {},
+          complaint: text => (complaint ??= text),
+          ended(why) {
+            // Exit code 0: an earlier process still has the lock.
+            if (why.endsWith('code 0')) isStarting = false
+            else if (socket === undefined) clock.after(20, () => socket ?? end(`does not start (${complaint ?? why})`))
+          },
         },
-      })
+      )
     }
 
     function attach(): void {
