@@ -77,7 +77,8 @@ const parsers: {
       ...rest,
       files: Object.fromEntries(needed.filter(has).map(name => [name, files[name]!])),
       needless: [...new Set(['agents.ini', 'haresources', ...more])].filter(
-        name => has(name) && !needed.includes(name),
+        // The tools of DRBD bring these scripts.
+        name => has(name) && !needed.includes(name) && !/^resource\.d\/drbd(disk|upper)$/.test(name),
       ),
       // The nodes know which change is unfinished, and how it goes on.
       change: undefined,

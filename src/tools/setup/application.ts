@@ -82,7 +82,7 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
     ),
     ...byRoot(web.named.filter(path => web.ofRoot.includes(path))),
     ...said('writes', ofUnknown)
-      .filter(isData)
+      .filter(path => isData(path) || path.startsWith('/var/log/'))
       .map(path => ({ path, byRoot: false })),
   ])
   await places.follow(
@@ -149,19 +149,26 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
   ]
   const needed = places.named(belongings).filter(({ path }) => isWanted(path))
   const ofRoot = needed.filter(({ byRoot }) => byRoot).map(({ path }) => path)
-  const warnings = places
-    .chosenSites(web)
-    .map(
-      path =>
-        `the site in ${path} is not copied, because another account than root can choose that folder. To copy it, name it with --with`,
-    )
+  const room = await roomFor(
+    machine,
+    ofUnknown.length === 0 ? [] : places.fleeting.filter(({ path }) => isWanted(path)),
+  )
+  const warnings = [
+    ...room.warnings,
+    ...places
+      .chosenSites(web)
+      .map(
+        path =>
+          `the site in ${path} is not copied, because another account than root can choose that folder. To copy it, name it with --with`,
+      ),
+  ]
   return {
     survey: joinSurveys([
       web,
       {
         named: needed.map(({ path }) => path),
-        ofRoot: [...ofRoot, ...folders.flatMap(({ path, byRoot }) => (byRoot ? path : []))],
-        folders: folders.map(({ path }) => path),
+        ofRoot: [...ofRoot, ...room.ofRoot, ...folders.flatMap(({ path, byRoot }) => (byRoot ? path : []))],
+        folders: [...folders.map(({ path }) => path), ...room.folders],
         users: users.filter(({ uid }) => uid !== 0 && ofUnknown.length > 0).map(({ name }) => name),
         warnings,
       },
@@ -183,6 +190,26 @@ export async function surveyApplication(machine: Machine, scope: Scope): Promise
     checksPasswords,
     companions: await companionsOf(machine, belongings.siblings, folders),
   }
+}
+
+/** The folders for logs, caches and sockets, without which a service does not start. */
+async function roomFor({ remote }: Machine, mentions: readonly Mention[]) {
+  const look = async (some: readonly Mention[]): Promise<string[]> =>
+    some.length === 0
+      ? []
+      : printedLines(remote, shell('look-at-room'), [...new Set(some.map(({ path }) => path))], patient)
+  const [lines, ofRoot] = await allInOrder([look(mentions), look(mentions.filter(({ byRoot }) => byRoot))])
+  const warnings = [
+    ...valuesOf(lines, 'cache').map(
+      path =>
+        `what the service writes to ${path} stays on this host, as a cache. If it is more than that, add: --mount ${path}`,
+    ),
+    ...valuesOf(lines, 'log').map(
+      path =>
+        `the service cannot make its log ${path} anew, so the other node needs an empty file of that name, with the same owner`,
+    ),
+  ]
+  return { folders: valuesOf(lines, 'folder'), ofRoot: valuesOf(ofRoot, 'folder'), warnings }
 }
 
 const hasOwnPlaces = (unit: string): boolean => unitsOf.mail.test(unit) || unitsOf.samba.test(unit)

@@ -51,10 +51,15 @@ export async function planBoot(
     theirs.every(line => !line.endsWith(` ${path}`) || line === `${owner} ${path}`)
   const made = left.filter(isSafe)
   const text = made.map(({ path, mode, owner, group }) => `d ${path} ${mode.padStart(4, '0')} ${owner} ${group} -\n`)
+  const [present] = made.length === 0 ? [] : await readTexts(there.remote, [ownRules])
+  // The lines of other services stay.
+  const others = (present?.match(/^d .*\n/gm) ?? []).filter(
+    line => !made.some(({ path }) => line.startsWith(`d ${path} `)),
+  )
   const file = {
     path: ownRules,
     mode: '644',
-    text: `# Written by tandem setup. The service needs these.\n${text.join('')}`,
+    text: `# Written by tandem setup. The service needs these.\n${[...others, ...text].sort().join('')}`,
   }
   const says = `let each boot make ${listed(made.map(({ path }) => path))}, by ${ownRules}`
   const lacking = (paths: readonly string[]) => (paths.length === 0 ? [] : missingOn(there, paths))
@@ -65,10 +70,7 @@ export async function planBoot(
   const mounted = await lacking(folders.map(({ path }) => path).filter(path => inMemory(path) && !isFleeting(path)))
   return {
     files: valuesOf(lines, 'file'),
-    steps:
-      made.length === 0 || (await readTexts(there.remote, [ownRules]))[0] === file.text
-        ? []
-        : [{ ...(await filesStep(there, () => [file])), says }],
+    steps: made.length === 0 || present === file.text ? [] : [{ ...(await filesStep(there, () => [file])), says }],
     warnings: [
       ...unmade.map(
         path => `the service uses ${path}, which a boot removes; see that each boot of ${there.name} makes it too`,

@@ -41,10 +41,12 @@ export async function findOnlyHere(
       (!isOfHost(path) || isJob(path)) &&
       !covered.some(one => isWithin(path, one) || isWithin(one, path)),
   )
-  const folderOf = (path: string): string => /^\/etc\/(?!default|ssl|systemd|logrotate\.d)[^/]+/.exec(path)?.[0] ?? path
+  const folderOf = (path: string): string =>
+    /^\/etc\/(?!default|ssl|systemd|(logrotate|apparmor)\.d)[^/]+/.exec(path)?.[0] ?? path
   return {
     packages: installation.manual.filter(
-      name => !has.has(name) && !packages.includes(name) && !packagesOfHost.test(name),
+      name =>
+        !has.has(name) && !packages.includes(name) && !application.versions.has(name) && !packagesOfHost.test(name),
     ),
     files: outermost(paths.filter(path => !isJob(path)).map(folderOf)).sort(),
     jobs: paths.filter(isJob),

@@ -1,7 +1,7 @@
 /** The paths that the units, processes and settings of an application mention, and who has chosen each. */
 import { type Compared, isOfHost } from '../../common/serviceFiles.ts'
 import { isPrintable } from '../../common/untrustedText.ts'
-import { isWithin, ofSystem, outermost } from './folders.ts'
+import { type Folder, isWithin, ofSystem, outermost } from './folders.ts'
 import type { Machine } from './machine.ts'
 import { isObeyed, networkTypes, type Paths, surveyPaths } from './needs.ts'
 import type { Belongings } from './packageGraph.ts'
@@ -27,13 +27,17 @@ export interface Mention {
 
 /** Each host has its own, or can do without. */
 const fleeting =
-  /^\/(dev|proc|sys|run|tmp|boot|root|var\/(run|lock|tmp|log|cache|backups|lib\/(apt|dnf|dpkg|rpm|systemd|tandem|sss|ucf|misc|php|nginx|apache2|httpd|haproxy)))(\/|$)/
+  /^\/(dev|proc|sys|run|tmp|boot|root|var\/(run|lock|tmp|log|cache|backups|lib\/(apt|dnf|dpkg|rpm|systemd|tandem|sss|ucf|misc|nfs|php|nginx|apache2|httpd|haproxy)))(\/|$)/
 const containers = /^\/(srv|opt|mnt|media|var\/(opt|local)|usr\/local(\/(s?bin|lib|share|etc|libexec))?)$/
 /** The folder of one application, or of one account. */
 const topFolder =
   /^\/(var\/(lib(\/private)?|spool|www|opt|local)|home\/[^/]+|usr\/local\/(lib|share|etc|libexec|s?bin)|usr\/(local|lib|share|s?bin)|[^/]+)\/[^/]+/
 /** A program renews the certificates in these folders. */
 export const renewed = ['/etc/letsencrypt', '/var/lib/dehydrated']
+
+/** A package may give its account a folder of root through the group of that name, as BIND does. */
+const accountOf = ({ owner, group, mode }: Folder): string =>
+  owner === 'root' && (Number.parseInt(mode, 8) & 0o020) !== 0 ? group : owner
 
 export interface Candidate {
   readonly path: string
@@ -46,6 +50,8 @@ export interface Candidate {
 export class Places {
   private readonly found: (Mention & { readonly real: string; readonly paths: Paths })[] = []
   private readonly read = new Set<string>()
+  /** Logs, caches and sockets. No other host needs what is in them, but it needs their folders. */
+  readonly fleeting: Mention[] = []
   private readonly machine: Machine
   private readonly scope: Scope
 
@@ -59,6 +65,7 @@ export class Places {
       isPrintable(one.path) &&
       !fleeting.test(one.path) &&
       !this.found.some(({ path, byRoot, as }) => path === one.path && (byRoot || !one.byRoot) && (as || !one.as))
+    this.fleeting.push(...mentions.filter(({ path }) => isPrintable(path) && /^\/(run|var\/(log|cache))\/./.test(path)))
     const fresh = mentions.filter(isNew)
     const named = fresh.map(({ path }) => path)
     const ofRoot = fresh.filter(({ byRoot }) => byRoot).map(({ path }) => path)
@@ -148,7 +155,7 @@ export class Places {
       if (/^\/(etc|usr(?!\/local\/))\//.test(real) || file?.from !== undefined) return []
       const top = topFolder.exec(real)?.[0] ?? real
       const isWidened = file !== undefined || web.sites.includes(one.path) || /^\/var\/(lib|spool)\//.test(real)
-      const ofAccount = paths.folders.find(({ path, owner }) => owner !== 'root' && isWithin(real, path))?.path
+      const ofAccount = paths.folders.find(one => accountOf(one) !== 'root' && isWithin(real, one.path))?.path
       const path = byRoot ? (isWidened ? top : real) : ofAccount
       const folder = paths.folders.find(other => other.path === path)
       if (path === undefined || folder === undefined || networkTypes.test(folder.type)) return []
@@ -162,7 +169,7 @@ export class Places {
       if (!byRoot)
         return path.startsWith('/home/') && path.split('/').length === 3
           ? []
-          : { path, as: 'state', account: folder.owner }
+          : { path, as: 'state', account: accountOf(folder) }
       const isProgram = file !== undefined && /^\/(opt|usr\/local)\//.test(real)
       return { path, as: one.as ?? (isProgram ? 'code' : undefined) }
     })
