@@ -186,11 +186,12 @@ remove() (
 pack() (reach "$1" && shift && tar --acls -cf - "$@" "$leaf")
 
 # FROM TO COMMAND...: runs the command where it finds the folder FROM as TO, read-only, and where the kernel follows no link in it.
+# A disk that Tandem unmounts meanwhile must leave that place too, or its group could not move.
 without_links() (
   enter "$1" || exit 0
   shift
   # shellcheck disable=SC2016
-  unshare --mount sh -ec 'mount --no-canonicalize --bind . "$1"; mount -o remount,bind,ro,nodev,nosymfollow "$1"
+  unshare --mount --propagation slave sh -ec 'mount --no-canonicalize --bind . "$1"; mount -o remount,bind,ro,nodev,nosymfollow "$1"
     findmnt -no OPTIONS "$1" | grep -q nosymfollow || { echo "a safe copy needs Linux 5.10 or newer, for the mount option nosymfollow" >&2; exit 1; }
     shift; cd /; exec "$@"' sh "$@"
 )

@@ -11,8 +11,10 @@ aside() {
 }
 
 [ ! -L "$mount" ] || refuse_link "$mount"
-if is_volume "$mount" || { [ -d "$mount" ] && ! is_empty "$mount"; }; then aside "$mount"; fi
-put_folder "$mount" 755 root root
+if [ -z "${used_disk:-}" ]; then
+  if is_volume "$mount" || { [ -d "$mount" ] && ! is_empty "$mount"; }; then aside "$mount"; fi
+  put_folder "$mount" 755 root root
+fi
 while [ $# -gt 0 ]; do
   aside "$1"
   put_link "$1" "$mount/$2"

@@ -43,7 +43,7 @@ export interface Feature {
   /** Called at the start and at each reload, when the new node runs. */
   started?(): void
   /** Called when tandemd has started or reloaded, with a sentence that says so. */
-  milestone?(code: 'manager-started' | 'old-files' | 'reloaded', text: string): void
+  milestone?(code: 'manager-started' | 'old-files' | 'reloaded' | 'patch', text: string): void
   /** Listed in the status, after the problems of the cluster and its resources. */
   problems?(): readonly Finding[]
   /** Called at a shutdown, when the other nodes may take over. tandemd waits for the result, which must have a time limit. */

@@ -18,20 +18,22 @@ import { addPage } from '../features/page/command.ts'
 import { addSimulate } from '../features/simulate/command.ts'
 import { addTiming } from '../features/timing/command.ts'
 import type { Terminal } from '../system/terminal.ts'
+import { addAdd } from '../tools/add/command.ts'
 import { addChanges } from '../tools/change/commands.ts'
 import { addClose } from '../tools/close/command.ts'
 import { addExport } from '../tools/export/command.ts'
 import { addImport } from '../tools/import/command.ts'
 import { addMigrate } from '../tools/migrate/commands.ts'
+import { addPatch } from '../tools/patch/command.ts'
 import { addSetup } from '../tools/setup/command.ts'
 import { addSync } from '../tools/sync/command.ts'
 
 const list: CommandList = {
-  'Getting started': [addSetup, addMigrate, addImport],
+  'Getting started': [addSetup, addAdd, addMigrate, addImport],
   Status: [addStatus, addHistory, addPage],
   Groups: [addOrders],
   'Fencing (STONITH)': [addFence],
-  'Planned work': [addSuspensions, addSimulate, addDrill],
+  'Planned work': [addPatch, addSuspensions, addSimulate, addDrill],
   Configuration: [addCheck, addTiming, addReload, addChanges, addSync, addClose, addAlerts, addAgents, addExport],
   'Kept folders': [addKeep],
   'Replicated databases': [addMysql],

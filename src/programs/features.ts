@@ -10,6 +10,7 @@ import { hooksFeature } from '../features/hooks/daemon.ts'
 import { keepalivedFeature } from '../features/keepalived/daemon.ts'
 import { metricsFeature } from '../features/metrics/daemon.ts'
 import { pageFeature } from '../features/page/daemon.ts'
+import { patchFeature } from '../features/patch/daemon.ts'
 import { sameSettingsFeature } from '../features/sameSettings/daemon.ts'
 import { simulateFeature } from '../features/simulate/daemon.ts'
 import { timingFeature } from '../features/timing/daemon.ts'
@@ -26,6 +27,7 @@ export async function openFeatures(daemon: Daemon): Promise<readonly Feature[]> 
     sameSettingsFeature(daemon, history),
     clonesFeature(),
     keepalivedFeature(daemon),
+    patchFeature(daemon, history),
     drbdFeature(daemon),
     history,
     pageFeature(daemon, history, timing),

@@ -352,6 +352,12 @@ export const StatusSchema = v.object({
   drbd: optional(drbd),
   hearing: optional(hearing), // absent if the heartbeat process gave no answer
   drills: optional(DrillStatusSchema),
+  lastPatch: optional(
+    object({
+      time: time('When "tandem patch" last finished this node.'),
+      hosts: names('This node; on the node where the command was typed, all hosts of that round.'),
+    }),
+  ),
   lastFailover: optional(
     object(
       {

@@ -6,9 +6,10 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGTSTP'] as const
  * From now on, neither Ctrl-C nor the loss of the terminal ends this process. The first such signal calls `then`. Returns the
  * function that gives the signals their usual effect again.
  */
-export function holdSignals(then: () => void): () => void {
+export function holdSignals(then: () => void, ignored?: NodeJS.Signals): () => void {
   let hasCome = false
-  const handle = (): void => {
+  const handle = (signal: NodeJS.Signals): void => {
+    if (signal === ignored) return
     if (!hasCome) then()
     hasCome = true
   }

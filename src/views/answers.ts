@@ -35,6 +35,7 @@ export const briefAnswersOf = (status: Status): readonly StatusAnswer[] => [
   ...deathAnswers(status),
   ...cutAnswer(status).map(one => ({ ...one, detail: '' })),
   ...drillAnswer(status).filter(({ trouble }) => trouble),
+  ...patchAnswer(status, dayMs),
 ]
 
 const mostPlaces = 10
@@ -46,7 +47,21 @@ export const answersOf = (status: Status): readonly StatusAnswer[] => [
   fencingAnswer(status),
   failoverAnswer(status),
   ...drillAnswer(status),
+  ...patchAnswer(status),
 ]
+
+const dayMs = 86_400_000
+
+const patchAnswer = ({ lastPatch, time }: Status, withinMs = Number.POSITIVE_INFINITY): readonly StatusAnswer[] =>
+  lastPatch && Date.parse(time) - Date.parse(lastPatch.time) < withinMs
+    ? [
+        {
+          question: 'last patch:',
+          answer: momentOf(lastPatch.time, time),
+          detail: `(finished ${listed(lastPatch.hosts)})`,
+        },
+      ]
+    : []
 
 function placeAnswer({ groups, nodes, suspended }: Status): readonly StatusAnswer[] {
   const [first] = groups

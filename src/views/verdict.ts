@@ -71,6 +71,10 @@ function fromOutside(cause: Cause, where: readonly string[]): Cause {
   }
 }
 
+/** The nodes differ by plan until the round is finished, and a sync would undo its work. */
+export const isPatching = (causes: readonly Cause[] = []): boolean =>
+  causes.some(({ code }) => code.startsWith('PATCH'))
+
 /** The cause that the headline names. An outage comes before what explains it. */
 function leadOf(causes: readonly Cause[]): Cause | undefined {
   const critical = causes.filter(({ severity }) => severity === 'critical')

@@ -43,6 +43,8 @@ export interface Containers {
 
 const limitMs = 300_000
 const networks = [0, 1]
+/** With it systemd-nspawn asks to be started again. */
+const rebootCode = 133
 
 export interface Extras {
   /** More options of systemd-nspawn. */
@@ -69,6 +71,24 @@ export async function openContainers(
   const ip = (place: Place, lines: readonly string[]): Promise<string> =>
     run(inNetwork(place, ['ip', '-batch', '-']), `${lines.join('\n')}\n`, limitMs)
   const initOf = (host: Host): number | undefined => running.get(host)?.init()
+
+  function start(host: Host): Container {
+    const container = startContainer({
+      tree: reinstalled.get(host) ?? [extras.layers?.[host] ?? [], tree].flat().join(':'),
+      dir,
+      name: host,
+      hostname: hostnames[host],
+      netns: places[host].netns,
+      more: extras.more?.(host),
+    })
+    running.set(host, container)
+    container.nspawn.on('exit', async code => {
+      if (code !== rebootCode) return
+      await container.end()
+      if (running.get(host) === container) start(host)
+    })
+    return container
+  }
 
   const containers: Containers = {
     lan,
@@ -97,15 +117,7 @@ export async function openContainers(
         place,
         networks.flatMap(k => [`addr add 10.77.${k}.${host[1]}/24 dev eth${k}`, `link set eth${k} up`]),
       )
-      const container = startContainer({
-        tree: reinstalled.get(host) ?? [extras.layers?.[host] ?? [], tree].flat().join(':'),
-        dir,
-        name: host,
-        hostname: hostnames[host],
-        netns: place.netns,
-        more: extras.more?.(host),
-      })
-      running.set(host, container)
+      const container = start(host)
       const { lastUnit = 'ssh' } = extras
       await until(`${lastUnit} on ${host}`, limitMs, () => {
         const { exitCode } = container.nspawn

@@ -271,14 +271,12 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     await pair.untilAble('alpha')
     await expectUnnoticed(pair, 'a larger disk')
 
-    await pair.play('A second disk', undefined, async command => {
-      if (command === 'tandem push')
-        await pair.sh('n1', 'until drbdadm dstate r1 | grep -qx UpToDate/UpToDate; do sleep 2; done')
-    })
+    await pair.sh('n1', 'mkdir /srv/more; echo early >/srv/more/old')
+    await pair.play('A second disk')
     await pair.untilAble('alpha')
     await pair.noticed('a second disk')
     await pair.sh('n1', 'echo kept >/srv/more/file; tandem move main --to beta --timeout 170')
-    expect(await pair.sh('n2', 'cat /srv/more/file')).toBe('kept')
+    expect(await pair.sh('n2', 'cat /srv/more/old /srv/more/file')).toBe('early\nkept')
     expect(Number(await pair.sh('n2', megabytes))).toBeGreaterThan(before + 80)
     await pair.untilAble('beta')
     await pair.noticed('a move')

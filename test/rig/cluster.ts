@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { openPage } from '../docs/page.ts'
@@ -11,34 +12,67 @@ const patienceMs = 120_000
 
 export type Cluster = Awaited<ReturnType<typeof openCluster>>
 
-/** The service runs on alpha, and has stored one word. Only alpha has Tandem. */
-export async function openCluster(hosts: Hosts, service: Service) {
-  const { alpha, gamma } = hosts
+/** A client on gamma, with a ledger of the words that the service has confirmed. */
+function clientOf({ gamma }: Hosts, service: Service, usual: string) {
   const stored: string[] = []
-  await Promise.all([alpha.run(`${service.install}\ndpkg --install ${hosts.deb}`), gamma.run(service.client ?? '')])
+  let count = 0
+
+  async function write(server = usual) {
+    const word = `word${count++}`
+    await gamma.run(`server=${server} word=${word}\n${service.write}`)
+    stored.push(word)
+  }
+
+  /** The client logs in, and gets all that it has stored. */
+  async function expectWords(server = usual) {
+    let missing: unknown
+    const hasAll = async () => {
+      const lacking = (text: string) => stored.filter(word => !text.match(/word\d+/g)?.includes(word))
+      missing = await gamma.run(`server=${server}\n${service.read}`).then(lacking, String)
+      return `${missing}` === ''
+    }
+    await until('the stored words', patienceMs, hasAll, 1_000).catch(() => {})
+    expect(missing).toEqual([])
+  }
+
+  /** Calls `request` again and again during the work. Returns the number of times that the service has gone away. */
+  async function outagesDuring(work: () => Promise<unknown>, request = () => write()): Promise<number> {
+    let [outages, isUp, isOn] = [0, true, true]
+    const asking = (async () => {
+      for (; isOn; await sleep(300)) {
+        const failed = await request().then(() => undefined, String)
+        if (failed && isUp) report(`outage ${++outages}, at ${new Date().toISOString()}: ${failed.slice(-200)}`)
+        isUp = !failed
+      }
+    })()
+    await work().finally(() => {
+      isOn = false
+      return asking
+    })
+    return outages
+  }
+
+  return { write, expectWords, outagesDuring }
+}
+
+/** The service runs on alpha, and has stored one word. Only alpha has Tandem. */
+export async function openCluster(hosts: Hosts, service: Service, deb = hosts.deb) {
+  const { alpha, gamma } = hosts
+
+  /** @param later the address at which its client will find it. */
+  async function install(one: Service, later = address) {
+    await Promise.all([alpha.run(one.install), gamma.run(one.client ?? '')])
+    const client = clientOf(hosts, one, later)
+    await client.write('10.77.0.1')
+    await client.expectWords('10.77.0.1')
+    return client
+  }
 
   async function must(host: Host, line: string, wanted = 0) {
     const { code, output } = await host.type(line)
     if (process.env['TANDEM_SHOW']) report(`${host.name}# ${line}\n${output}`)
     expect(code, `${host.name}# ${line}\n${output}`).toBe(wanted)
     return output
-  }
-
-  async function write(server = address) {
-    const word = `word${stored.length}`
-    await gamma.run(`server=${server} word=${word}\n${service.write}`)
-    stored.push(word)
-  }
-
-  /** The client logs in, and gets all that it has stored. */
-  async function expectWords(server = address) {
-    let got: unknown
-    const hasAll = async () => {
-      got = await gamma.run(`server=${server}\n${service.read}`).then(text => text.match(/word\d+/g)?.sort(), String)
-      return `${got}` === `${stored.toSorted()}`
-    }
-    await until('the stored words', patienceMs, hasAll, 1_000).catch(() => {})
-    expect(got).toEqual(stored.toSorted())
   }
 
   async function status(host: Host): Promise<Status | undefined> {
@@ -53,13 +87,12 @@ export async function openCluster(hosts: Hosts, service: Service) {
     })
   }
 
-  await write('10.77.0.1')
-  await expectWords('10.77.0.1')
+  await alpha.run(`dpkg --install ${deb}`)
   return {
     ...hosts,
+    ...(await install(service)),
+    install,
     must,
-    write,
-    expectWords,
     status,
     untilStatus,
     setupLine: `tandem setup beta --address ${address} --witness gamma --disk ${hosts.disk} ${service.options} --yes`,
@@ -68,7 +101,7 @@ export async function openCluster(hosts: Hosts, service: Service) {
       async function type(name: string, command: string) {
         const agreeing = command
           .replace(/^apt /, 'DEBIAN_FRONTEND=noninteractive apt -y ')
-          .replace(/^tandem (setup|sync).*/, '$& --yes')
+          .replace(/^tandem (setup|sync|add|patch|push)(?!.*--dry-run).*/, '$& --yes')
         const { code = null, output } = await hosts[name as 'alpha'].type(agreeing)
         if (process.env['TANDEM_SHOW']) report(`${name}# ${agreeing}\n${output}`)
         return { code, output }

@@ -27,6 +27,10 @@ export interface Hosts {
   readonly gamma: Host
   /** The package of Tandem, as each host sees it. */
   readonly deb: string
+  /** A folder of this machine that the hosts see as /share. */
+  readonly share: string
+  /** A folder that all hosts see, and can write to. */
+  readonly common: string
   /** The words that run a program of this machine in the network of a host. */
   inNetworkOf(host: Host, words: readonly string[]): readonly string[]
   close(): Promise<void>

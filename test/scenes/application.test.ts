@@ -1,29 +1,22 @@
 /** An application that serves with its own data becomes a pair by one command, and the second server stays like the first. */
 
-import { describe, expect, inject, onTestFinished, test } from 'vitest'
+import { copyFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
 import { needs } from '../needs.ts'
-import { forRecipes } from '../recipes/debian.ts'
 import { report, seconds } from '../recipes/site.ts'
+import { history, packageOf } from '../released/releases.ts'
 import { openCluster } from '../rig/cluster.ts'
-import { openContainerHosts } from '../rig/hosts/container.ts'
+import { openRepository } from '../rig/repository.ts'
+import { forScenes, openHosts } from '../rig/scene.ts'
 import { address, aptInstall } from '../rig/service.ts'
-import { allPackages, services } from '../rig/services/all.ts'
+import { services } from '../rig/services/all.ts'
 import { curl, renewCertificate } from '../rig/services/wordpress.ts'
 
 const recipe = 'etc-examples/web-application/README.md'
 
-async function open(service) {
-  const hosts = await openContainerHosts(inject('deb'), allPackages)
-  onTestFinished(async ({ task }) => {
-    const look = 'tandem status; journalctl -b -n 40 -o short-precise | grep -v sshd | cut -c8-240'
-    for (const host of task.result?.state === 'fail' ? [hosts.alpha, hosts.beta] : [])
-      report(`--- ${host.name}\n${await host.type(look).then(({ output }) => output, String)}`)
-    await hosts.close()
-  }, 300_000)
-  return openCluster(hosts, service)
-}
+const open = async service => openCluster(await openHosts(), service)
 
-describe('an application', { ...needs(...forRecipes), timeout: 1_800_000 }, () => {
+describe('an application', forScenes, () => {
   test.for(Object.keys(services))('%s serves its client after a power cut', async name => {
     const cluster = await open(services[name])
     const { alpha, beta } = cluster
@@ -60,6 +53,33 @@ describe('an application', { ...needs(...forRecipes), timeout: 1_800_000 }, () =
       90_000,
     )
   })
+
+  test(
+    'a pair of release 0.5.0 gets the rest by a sync, and unattended-upgrades updates its waiting node',
+    needs(history('48f47f51')),
+    async () => {
+      const hosts = await openHosts()
+      copyFileSync(packageOf('48f47f51'), `${hosts.share}/old.deb`)
+      const cluster = await openCluster(hosts, services.mariadb, '/share/old.deb')
+      const { alpha, beta, gamma, must } = cluster
+      await must(alpha, `${cluster.setupLine} --package /share/old.deb`)
+      for (const host of [gamma, beta, alpha])
+        await host.run(`dpkg --install ${hosts.deb}; systemctl restart tandemd; systemctl restart tandem-beat`)
+      await cluster.untilStatus(alpha, 'the end of the upgrade', ({ groups }) => groups[0].takeover?.promised)
+      await must(alpha, 'tandem sync --yes')
+      await (await openRepository(hosts))('mariadb-server')
+      await beta.run(`${aptInstall(['unattended-upgrades'])}; apt-get -qq update 2>/dev/null
+      echo 'Unattended-Upgrade::Origins-Pattern { "site="; };' >/etc/apt/apt.conf.d/90test`)
+      await must(beta, 'unattended-upgrade -v')
+      expect(
+        await beta.run('dpkg-query -W mariadb-server; dpkg --audit; pgrep -l mariadbd || :; ls -A /var/lib/mysql/'),
+      ).toMatch(/^mariadb-server\s\S+test1$/)
+      await cluster.write()
+      await cluster.untilStatus(alpha, 'the promise', ({ groups }) => groups[0].takeover?.promised)
+      await alpha.crash()
+      await cluster.expectWords()
+    },
+  )
 
   test('the second server keeps its own things, and stays like the first through changes, updates and its replacement', async () => {
     const cluster = await open(services.wordpress)
@@ -111,7 +131,6 @@ describe('an application', { ...needs(...forRecipes), timeout: 1_800_000 }, () =
     await must(alpha, 'tandem sync --yes --overwrite')
     await beta.run('grep -q "^max_input_vars = 5" /etc/php.before-tandem-*/8.4/fpm/php.ini')
 
-    await cluster.follow(recipe, 'Updates')
     await must(
       beta,
       `DEBIAN_FRONTEND=noninteractive apt-get -qy install --reinstall mariadb-server wordpress nginx php8.4-fpm`,

@@ -110,7 +110,7 @@ export function addSuspensions(program: Command, terminal: Terminal, finish: (co
   )
 }
 
-function duration(word: string): number {
+export function duration(word: string): number {
   const read = parseDuration(word)
   if ('value' in read) return read.value
   throw new InvalidArgumentError(`${read.bad.text}; write a number with its unit: 90s, 30m, 2h.`)

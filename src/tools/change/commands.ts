@@ -116,7 +116,9 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
   )
     .argument(...files)
     .option(...overwrite)
-    .action(async (named: string[], flags: ChangeFlags) => run(named, flags, (await import('./push.ts')).push))
+    .action(async (named: string[], flags: ChangeFlags) =>
+      run(named, flags, async session => (await import('./push.ts')).push(session)),
+    )
 
   const node = program.command('node').description('Add, remove or replace a node of the running cluster')
   addPrepareOptions(addChange(node, 'add', 'Add a machine to the cluster', aboutAdd))

@@ -29,7 +29,7 @@ const editLine = (text: string, number: number, edit: (line: string) => readonly
     .flatMap((line, at) => (at + 1 === number ? edit(line) : line))
     .join('\n')
 
-const replaceWord = (text: string, { line, column, endColumn }: Word, by: string): string =>
+export const replaceWord = (text: string, { line, column, endColumn }: Word, by: string): string =>
   editLine(text, line, old => [old.slice(0, column - 1) + by + old.slice(endColumn - 1)])
 
 const addLine = (text: string, after: readonly Word[], line: string): string =>

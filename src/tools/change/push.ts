@@ -5,7 +5,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { isScript, textOf, versionOf } from '../../files/sharedFiles.ts'
-import { installStep, noteWitness, prepareDeliveries, travelling, wantedOn } from './deliveries.ts'
+import { installStep, noteWitness, prepareDeliveries, travelling, type Wish, wantedOn } from './deliveries.ts'
 import { nodesIn } from './editNodes.ts'
 import { inSafeOrder, type Member } from './member.ts'
 import { type ChangeStep, carryOut, refuseIfBusy } from './plan.ts'
@@ -13,7 +13,8 @@ import { isEarlier, refuseUnreadable } from './releases.ts'
 import type { ChangeSession } from './session.ts'
 import { fromWitness } from './witnessAnswers.ts'
 
-export async function push(session: ChangeSession): Promise<void> {
+/** @param addition the change that `tandem add` makes in the files. */
+export async function push(session: ChangeSession, addition?: NonNullable<Wish['edit']>): Promise<void> {
   const { here, named, settings, terminal } = session
   refuseIfBusy([here], 'push')
   if (here.status)
@@ -26,7 +27,9 @@ export async function push(session: ChangeSession): Promise<void> {
   const nodes = members.filter(({ isWitness }) => !isWitness)
   for (const { files } of nodes) if (files['ha.cf']) refuseOtherNodes(nodesIn(textOf(files['ha.cf'])), session)
 
-  const wish = { filesFor: () => travelling(here.files, named) }
+  const wish: Wish = addition
+    ? { filesFor: () => travelling(addition(here.files), ['agents.ini']), edit: addition }
+    : { filesFor: () => travelling(here.files, named) }
   const apart = exceptionsIn(nodes, session)
   for (const node of nodes) noteLeftAlone(node, session)
   const needsWork = (node: Member): boolean =>
@@ -64,7 +67,10 @@ export async function push(session: ChangeSession): Promise<void> {
   const stopped = members.filter(({ status }) => status === undefined).map(({ name }) => name)
   await carryOut(
     {
-      change: { name: 'push', advice: `type on ${here.name}: ${command}` },
+      change: {
+        name: 'push',
+        advice: `type on ${here.name}: ${addition ? 'tandem add' : command}`,
+      },
       nodes: new Map(deliveries.map(({ to, record }) => [to, record])),
       phases: [{ steps: deliveries.filter(({ to }) => needsWork(to)).map(one => tried(installStep(one), session)) }],
       result: `${names} have the same ${files}${apart}.${stopped.length > 0 ? ` tandemd does not run on ${listed(stopped)}.` : ''}`,

@@ -22,6 +22,7 @@ import type { Site } from '../replace/site.ts'
 import { diskBootSteps, replicatedDisksOf } from '../setup/diskSteps.ts'
 import { inspect, type Machine } from '../setup/machine.ts'
 import type { Pair } from '../setup/networks.ts'
+import { newOutcome } from '../setup/outcome.ts'
 import { findPackage } from '../setup/ownPackage.ts'
 import { asker } from '../setup/questions.ts'
 import { claimHost } from '../setup/record.ts'
@@ -325,5 +326,6 @@ function asSetup({ name, flags, session }: Run, [, there]: Pair): SetupSession {
     terminal: session.terminal,
     flags: { service: [], fence: [], interface: [], color: false, yes, prove: flags.prove === true },
     logins: { meet, close() {} },
+    outcome: newOutcome(),
   }
 }

@@ -43,11 +43,13 @@ export interface ChangeSession {
   close(): void
 }
 
+/** @param borrow gives the logins of another command, which also closes them. */
 export async function openSession(
   folders: Folders,
   files: readonly string[],
   flags: ChangeFlags,
   terminal: Terminal,
+  borrow?: (name: string) => Promise<Remote>,
 ): Promise<ChangeSession> {
   const { configDir } = folders
   if (process.getuid?.() !== 0) throw new Failure('only root can change the cluster; type the command again with sudo')
@@ -74,6 +76,7 @@ export async function openSession(
   }
 
   async function logIn(name: string, host?: string): Promise<Remote> {
+    if (borrow) return borrow(name)
     const remote = await connect(name, { ...flags, host, terminal })
     remotes.push(remote)
     return remote

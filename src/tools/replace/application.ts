@@ -40,6 +40,13 @@ export async function linksInto({ remote }: Machine, mount: string): Promise<Dis
     )
 }
 
+export async function disksOf(here: Machine, { resources }: Group, units: readonly string[]): Promise<Disk[]> {
+  const disks: Disk[] = []
+  for (const { directory } of resources.flatMap(resource => mountOf(resource) ?? []))
+    disks.push({ mount: directory, units, links: await linksInto(here, directory) })
+  return disks
+}
+
 export interface GroupSurvey {
   readonly group: Group
   /** Those that move, and the database server that runs on both nodes. */
@@ -75,9 +82,7 @@ export async function surveyGroup(
       one => unitsFor(one).includes(unit) && settings.operations.get(one.name)?.compare?.includes('off'),
     )
   const units = [...movingUnits, ...(server ? [server] : [])].filter(unit => !isOff(unit))
-  const disks: Disk[] = []
-  for (const { directory } of group.resources.flatMap(resource => mountOf(resource) ?? []))
-    disks.push({ mount: directory, units: movingUnits, links: await linksInto(here, directory) })
+  const disks = await disksOf(here, group, movingUnits)
   const written = compareWordsOf(settings, group)
   const unsure = await unsureWords(here, written, units, asked)
   const words = written.map(word => (unsure.includes(word) ? `?${word}` : word))

@@ -15,6 +15,7 @@ import {
   askForData,
   type DataAnswers,
   type DataFlags,
+  type Protection,
   usualGroup,
   wantsData,
   wantsDisk,
@@ -69,28 +70,43 @@ export interface SetupAnswers {
   readonly data?: DataAnswers | undefined
 }
 
-export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: Terminal): Promise<SetupAnswers> {
+/** What a running pair has, so that `tandem add` does not ask for it. */
+export interface Present {
+  /** Of the group that is extended. */
+  readonly address: ServiceAddress | undefined
+  readonly ping: string | undefined
+  readonly protection: Protection | undefined
+}
+
+export async function collectAnswers(
+  pair: Pair,
+  flags: AnswerFlags,
+  terminal: Terminal,
+  present?: Present,
+): Promise<SetupAnswers> {
   failIf(whyNotForData(flags))
   const ask = asker(terminal, flags.yes === true)
   const hasDisk = wantsDisk(flags)
   const installed = await allInOrder(pair.map(findInstalled))
-  const address = await ask<ServiceAddress>({
-    about: `Clients use an extra address, which moves with the services. Choose an unused one in\n${sharedNetworks(pair).map(sayNetwork).join(', or in ')}.`,
-    text: 'Service address',
-    option: '--address ADDRESS',
-    given: flags.address,
-    async read(text) {
-      const found = readServiceAddress(text, pair)
-      failIf(await whyNotUnused(pair, found))
-      return found
-    },
-  })
+  const address =
+    (flags.address === undefined ? present?.address : undefined) ??
+    (await ask<ServiceAddress>({
+      about: `Clients use an extra address, which moves with the services. Choose an unused one in\n${sharedNetworks(pair).map(sayNetwork).join(', or in ')}.`,
+      text: 'Service address',
+      option: '--address ADDRESS',
+      given: flags.address,
+      async read(text) {
+        const found = readServiceAddress(text, pair)
+        failIf(await whyNotUnused(pair, found))
+        return found
+      },
+    }))
   const services = await ask<Services>({
     about:
       'Name the systemd services that move with the address, in the order of their start.\nIf the service is to run on both machines all the time, as a proxy can, write none.',
     text: 'Services',
     option: '--service NAME',
-    given: flags.service.join(' ') || undefined,
+    given: flags.service.join(' ') || (present && 'none'),
     // A check without services is that of a service which runs on both machines.
     // With data, nothing is guessed: a service that is left out would go on using its folder.
     ...(!hasDisk && {
@@ -114,20 +130,23 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
   const web = services.units.findLast(unit => unitsOf.web.test(unit) && services.words.includes(unit))
   const checked = flags.check === undefined ? (web ?? (wantsData(flags) ? undefined : last)) : undefined
   const proposal = checked && (await proposedCheck(pair[0], checked, !installed[0]!.units.has(checked)))
-  const givenCheck = flags.check ?? (wantsData(flags) && proposal === undefined ? 'none' : undefined)
+  const givenCheck = flags.check ?? ((present || wantsData(flags)) && proposal === undefined ? 'none' : undefined)
   const check = await askCheck(services.words, proposal && checked, group, givenCheck, proposal, ask)
   const hasNoData = !wantsData(flags) && /^n/i.test(await askData(services.words, flags.data, ask))
-  const ping = await ask<PingNode>({
-    about:
-      'A node that reaches neither the other node nor the ping node is cut off, and stops its services.\nName a router that is always up, or none.',
-    text: 'Ping node',
-    option: '--ping ADDRESS',
-    given: flags.ping,
-    usual: pair[0].gateways.find(one => !one.startsWith('fe80:') && pair[1].gateways.includes(one)) ?? 'none',
-    read: text => readPing(text, pair, address),
-  })
-  const data = wantsData(flags) ? await askForData(pair, services, flags, ask, keepers) : undefined
-  const fencing = data?.hasSwitches === false ? { devices: [] } : await askFencing(pair, flags, ask, terminal)
+  const ping: PingNode = present
+    ? { address: present.ping }
+    : await ask<PingNode>({
+        about:
+          'A node that reaches neither the other node nor the ping node is cut off, and stops its services.\nName a router that is always up, or none.',
+        text: 'Ping node',
+        option: '--ping ADDRESS',
+        given: flags.ping,
+        usual: pair[0].gateways.find(one => !one.startsWith('fe80:') && pair[1].gateways.includes(one)) ?? 'none',
+        read: text => readPing(text, pair, address),
+      })
+  const data = wantsData(flags) ? await askForData(pair, services, flags, ask, keepers, present?.protection) : undefined
+  const isUnasked = data?.hasSwitches === false || (present && (present.protection || !data))
+  const fencing = isUnasked ? { devices: [] } : await askFencing(pair, flags, ask, terminal)
   return { address, services, group, check, hasNoData, ping: ping.address, pingGapMs: ping.gapMs, fencing, data }
 }
 
@@ -181,7 +200,7 @@ const askData = (words: readonly string[], given: string | undefined, ask: Ask) 
   })
 
 interface PingNode {
-  readonly address?: string
+  readonly address?: string | undefined
   readonly gapMs?: number
 }
 

@@ -9,7 +9,8 @@ import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { firstSyncSteps, serveStep, serves } from './firstSync.ts'
+import { isServing } from '../../views/groupStates.ts'
+import { firstSyncSteps, serveStep } from './firstSync.ts'
 import { isWithin } from './folders.ts'
 import type { Pair } from './networks.ts'
 import type { Plan } from './plan.ts'
@@ -33,16 +34,8 @@ const again = 'type the same command again'
 
 /** A failure says what has gone wrong, where the service runs now, and what to type. */
 export async function carryOutPlan(pair: Pair, plan: Plan, record: SetupRecord, run: GuardedRun): Promise<void> {
-  const { terminal, interrupt } = run
   const here = pair[0].remote
-  const runAll = (steps: readonly Step[]) =>
-    caught(
-      runSteps(
-        recorded(steps, record, () => saveRecord(here, record)),
-        terminal,
-        interrupt,
-      ),
-    )
+  const runAll = (steps: readonly Step[]) => caught(runRecorded(here, steps, record, run))
   let failed = await runAll(plan.before)
   const stoppedMs = performance.now()
   failed ??= await runAll(plan.stopped)
@@ -51,14 +44,37 @@ export async function carryOutPlan(pair: Pair, plan: Plan, record: SetupRecord, 
   failed ??= await caught(script(pair[1].remote, ':'))
   failed ??= await caught(saveRecord(here, { ...record, isHandedOver: true, undo: [] }))
   if (!failed) return finish(pair, plan.outline, run, stoppedMs)
-  const why = failed.message
-  const hasErased = plan.before.some(
+  return giveUp(here, failed.message, plan.before, record, run)
+}
+
+export const runRecorded = (
+  here: Remote,
+  steps: readonly Step[],
+  record: SetupRecord,
+  run: GuardedRun,
+): Promise<void> =>
+  runSteps(
+    recorded(steps, record, () => saveRecord(here, record)),
+    run.terminal,
+    run.interrupt,
+  )
+
+/** Undoes all steps, and throws the failure with what is left. */
+export async function giveUp(
+  here: Remote,
+  why: string,
+  steps: readonly Step[],
+  record: SetupRecord,
+  run: GuardedRun,
+): Promise<never> {
+  const { outline } = record
+  const hasErased = steps.some(
     step => step.erases && record.undo.some(({ node, says }) => node === step.node && says === step.says),
   )
   await undoAll(here, record, run).catch(reworded(left => `${why}\n${left}`))
-  if (!hasData(plan.outline)) throw failure`${why}\nAll changes were undone.`
+  if (!hasData(outline)) throw failure`${why}\nAll changes were undone.`
   const erased = hasErased ? ', and what was erased is gone' : ''
-  throw failure`${why}\nAll changes were undone; only new packages, accounts, locales and empty folders stay${erased}. ${await sayUndone(here, plan.outline)}`
+  throw failure`${why}\nAll changes were undone; only new packages, accounts, locales and empty folders stay${erased}. ${await sayUndone(here, outline)}`
 }
 
 /** Whether the service runs, after the steps of this host are undone. */
@@ -155,29 +171,36 @@ export const lastSteps = (pair: Pair, outline: Outline, bar: ProgressBar): Step[
 ]
 
 /** Each of these steps may be repeated. @param stoppedMs when this command stopped the service. */
-export async function finish(pair: Pair, outline: Outline, run: GuardedRun, stoppedMs?: number): Promise<void> {
+export async function finish(
+  pair: Pair,
+  outline: Outline,
+  run: GuardedRun,
+  stoppedMs?: number,
+  starting = startSteps(pair, outline),
+): Promise<void> {
   const { terminal, interrupt, bar } = run
   const [here, there] = pair
-  const tooLate = failHandedOver(here.remote)
-  await runSteps(startSteps(pair, outline), terminal).catch(tooLate)
+  const tooLate = failHandedOver(here.remote, outline)
+  await runSteps(starting, terminal).catch(tooLate)
   const pause = stoppedMs === undefined ? '' : `, after a pause of ${span((performance.now() - stoppedMs) / 1_000)}`
   terminal.out(`The service runs under Tandem${pause}. Clients reach it at ${outline.address}.\n`)
   if (outline.dependents) await startAgain(here.remote, outline.dependents)
   if (interrupt.aborted) return tooLate(failure`interrupted`)
   await runSteps(lastSteps(pair, outline, bar), terminal, interrupt).catch(tooLate)
-  terminal.out(`${there.name} has a full copy of the data.\n`)
+  if (hasData(outline)) terminal.out(`${there.name} has a full copy of the data.\n`)
   return removeRecord(here.remote)
 }
 
 /** For `catch`: adds where the service is, to a failure that came too late for an undo. */
-export const failHandedOver = (here: Remote) =>
+export const failHandedOver = (here: Remote, { group }: Outline) =>
   onFailure(async ({ message }): Promise<never> => {
     const status = await askStatus(here)
+    const serving = status?.groups.find(one => one.name === group && isServing(one))
     const where =
       status === undefined
         ? `No data are lost, but tandemd on ${here.name} has not said whether the service runs. Type "tandem status" to see that.`
-        : serves(status)
-          ? `The service runs on ${listed(status.groups[0]!.on)} under Tandem, on its newest data, but a take-over may not be possible yet.`
+        : serving
+          ? `The service runs on ${listed(serving.on)} under Tandem, on its newest data, but a take-over may not be possible yet.`
           : 'The service does not run yet, but no data are lost. "tandem status" says what it waits for.'
     throw failure`${message}\n${where}\nNothing is undone any more, because that could lose new data. To finish the pair, ${again}.`
   })

@@ -32,7 +32,7 @@ export const publicPorts = ({ ports = [], listens = [] }: Partial<Survey>): numb
 ]
 
 /** Asks the services of this host at that address. A database has a client of its own, which writes. */
-async function answersAt(here: Machine, host: string, { units }: Outline): Promise<Answers> {
+export async function answersAt(here: Machine, host: string, { units }: Pick<Outline, 'units'>): Promise<Answers> {
   const web = await surveySites(
     here,
     units.filter(unit => unitsOf.web.test(unit) && unit !== 'haproxy'),
@@ -62,12 +62,13 @@ export async function answersBeforeSetup(here: Machine, outline: Outline): Promi
   )
 }
 
-async function compare(
+export async function compare(
   [here, there]: Pair,
   node: string,
   address: string,
   usual: Answers,
   when: string,
+  hint = '',
 ): Promise<void> {
   for (const [question, answer] of usual) {
     let differs: ReturnType<typeof differenceOf>
@@ -76,7 +77,6 @@ async function compare(
       differs = differenceOf(answer, await ask(address, question), [here.name, there.name])
       if (differs === undefined || performance.now() > endMs) break
     }
-    const hint = node === there.name ? `\nTo see whether ${node} lacks something, type: tandem sync --dry-run` : ''
     if (differs)
       throw failure`for ${sayQuestion(question)}, ${node} ${differs[0]}; before ${when}, ${here.name} ${differs[1]}${hint}`
   }
@@ -87,7 +87,8 @@ export function clientOf(pair: Pair, outline: Outline, before: Answers = new Map
   const { address } = outline
   let usual: Answers | undefined
   return async node => {
-    if (usual !== undefined) return compare(pair, node, address, usual, 'the move')
+    const hint = node === pair[1].name ? `\nTo see whether ${node} lacks something, type: tandem sync --dry-run` : ''
+    if (usual !== undefined) return compare(pair, node, address, usual, 'the move', hint)
     await compare(pair, node, address, before, 'the setup')
     usual = await answersAt(pair[0], address, outline)
     const pages = [...usual].filter(([{ site }]) => site !== undefined)

@@ -24,7 +24,7 @@ no ssh key and no entry in known_hosts behind.
 The command asks for what the options do not say, checks both machines, and shows what it will
 do. Then it installs the missing packages, writes the files, and starts Tandem. If a step fails,
 it undoes all steps. If it is broken off, type it again. On a pair that is set up already, it
-changes nothing.
+changes nothing; "tandem add" extends such a pair.
 
 The other machine gets the whole application: the packages of the services with their modules,
 their settings, programs, sites, accounts and jobs. The plan names what stays only on this host.
@@ -42,11 +42,9 @@ node, and nftables works on both machines; after 3 s with data and a witness on 
 
 Exit codes: 0 the pair runs, 1 a step has failed, 4 refused before anything was changed.`
 
-export function addSetup(program: Command, terminal: Terminal, finish: (code: number) => void): void {
-  const command = program
-    .command('setup')
-    .description('Make a pair of this host and another machine: install, configure and start both')
-    .argument('<node>', 'the name or address of the other machine, as ssh takes it')
+/** `tandem add` has them too. */
+export const addServiceOptions = (command: Command): Command =>
+  command
     .optionsGroup('Address and services:')
     .option('--address <address>', 'the service address: an unused address in the network of the clients')
     .option('--service <name>', 'a service that moves with the address, or none; can be repeated', repeatable, [])
@@ -61,14 +59,6 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     .option(
       '--copy-config <yes|no>',
       'copy the settings, programs and sites of the services to the other machine; default: yes',
-    )
-    .option('--name <name>', 'the name of the group; default: web for a web server, otherwise main')
-    .option('--ping <address>', 'the ping node, or none; default: the router of both machines')
-    .option(
-      '--interface <name>',
-      'send heartbeats only over this interface; can be repeated; default: all that lead to the other machine',
-      repeatable,
-      [],
     )
     .optionsGroup('The application:')
     .option(
@@ -129,16 +119,36 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
       'with data: the watchdog of each node; needed if a witness protects a disk and a database',
     )
     .option('--person-decides', 'protect the data by taking over from a silent node only on your order')
+
+export const addRunOptions = (command: Command): Command =>
+  command
+    .option('--verbose', 'show all files and steps of a long plan')
+    .option('--undo', `only undo a "tandem ${command.name()}" that was broken off`)
+    .option('--dry-run', 'check both machines and show what would be done, but change nothing', false)
+    .option('--json', 'print the result as JSON, and all other text on stderr')
+    .optionsGroup('Package and login:')
+
+export function addSetup(program: Command, terminal: Terminal, finish: (code: number) => void): void {
+  const command = program
+    .command('setup')
+    .description('Make a pair of this host and another machine: install, configure and start both')
+    .argument('<node>', 'the name or address of the other machine, as ssh takes it')
+    .optionsGroup('The pair:')
+    .option('--name <name>', 'the name of the group; default: web for a web server, otherwise main')
+    .option('--ping <address>', 'the ping node, or none; default: the router of both machines')
+    .option(
+      '--interface <name>',
+      'send heartbeats only over this interface; can be repeated; default: all that lead to the other machine',
+      repeatable,
+      [],
+    )
+  addServiceOptions(command)
     .optionsGroup('The run:')
     .option(
       '--prove',
       'with data: try the service on the other machine, prove the fencing and run a drill while a client writes, without asking; also for a pair that exists',
     )
-    .option('--verbose', 'show all files and steps of a long plan')
-    .option('--undo', 'only undo a setup that was broken off')
-    .option('--dry-run', 'check both machines and show what would be done, but change nothing', false)
-    .optionsGroup('Package and login:')
-  addRemoteOptions(addPrepareOptions(command))
+  addRemoteOptions(addPrepareOptions(addRunOptions(command)))
     .addHelpText('before', examples)
     .addHelpText('after', about)
     .action(async (node: string) => {

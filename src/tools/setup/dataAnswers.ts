@@ -27,6 +27,8 @@ export interface DataFlags {
   readonly prove?: boolean
   readonly data?: string
   readonly name?: string
+  /** `tandem add` sets it: the group has a disk that is mounted there, and no new one is named. */
+  readonly usedMount?: string | undefined
 }
 
 export const usualGroup = 'main'
@@ -34,7 +36,7 @@ export const usualGroup = 'main'
 /** For folders that cannot hold the others. */
 export const ownMountFor = (group: string): string => `/srv/${hostNameFor(group)}-disk`
 
-interface Protection {
+export interface Protection {
   readonly hasSwitches: boolean
   /** As ssh takes it. */
   readonly witness?: string | undefined
@@ -45,7 +47,13 @@ interface Protection {
 export interface DataAnswers extends Protection {
   /** `devices` are in the order of the pair. `more` has the further folders of `--mount`. */
   readonly disk?:
-    | { readonly devices: readonly string[]; readonly mount: string; readonly more: readonly string[] }
+    | {
+        readonly devices: readonly string[]
+        readonly mount: string
+        readonly more: readonly string[]
+        /** The mount point of a disk that the group has. The folders go there, and `devices` is empty. */
+        readonly used?: string
+      }
     | undefined
   readonly hasDatabase: boolean
   readonly roundFloats: boolean
@@ -53,7 +61,7 @@ export interface DataAnswers extends Protection {
   readonly erased: readonly string[]
 }
 
-export const wantsDisk = ({ disk = [] }: DataFlags): boolean => disk.length > 0
+export const wantsDisk = ({ disk = [], usedMount }: DataFlags): boolean => disk.length > 0 || usedMount !== undefined
 
 export const wantsData = (flags: DataFlags): boolean => wantsDisk(flags) || flags.database === true
 
@@ -82,6 +90,7 @@ export async function askForData(
   flags: DataFlags,
   ask: Ask,
   keepers: readonly Keeper[] = [],
+  present?: Protection,
 ): Promise<DataAnswers> {
   const hasDatabase = flags.database === true
   failIf(whyTwice(services, flags))
@@ -93,7 +102,7 @@ export async function askForData(
   const { erase: erased = [] } = flags
   const stray = erased.find(word => !erasable.includes(word))
   if (stray !== undefined) throw failure`--erase ${stray}: this command can erase only ${listed(erasable)}`
-  const protection = await askProtection(pair, flags, ask)
+  const protection = present ?? (await askProtection(pair, flags, ask))
   return { disk, hasDatabase, roundFloats: flags.roundFloats === true, erased, ...protection }
 }
 
@@ -104,7 +113,14 @@ async function askDisk(
   ask: Ask,
   keepers: readonly Keeper[],
 ): Promise<NonNullable<DataAnswers['disk']>> {
-  const { disk: typed = [] } = flags
+  const { disk: typed = [], usedMount: used } = flags
+  if (used !== undefined) {
+    for (const path of flags.mount ?? []) if (whyNoMount(path)) throw failure`--mount ${path}: ${whyNoMount(path)}`
+    const needy = units.find(unit => recipesOf([unit]).some(({ afterCopy }) => afterCopy))
+    if (needy !== undefined) throw failure`${needy} needs a disk of its own; name one with --disk DEVICE`
+    const usual = recipesOf(units).flatMap(({ mount }) => mount?.[pair[0].installer] ?? [])
+    return { devices: [], mount: usual[0] ?? used, more: (flags.mount ?? []).map(path => posix.resolve(path)), used }
+  }
   const [forBoth] = typed.length === 1 ? typed : []
   const devices = pair.map(({ name }) => forBoth ?? typed.find(one => one.startsWith(`${name}=`))?.split('=')[1] ?? '')
   if (typed.length > 2 || devices.some(device => !/^\/dev\/[\w./:+@-]+$/.test(device)))

@@ -46,6 +46,7 @@ import {
   diskBootSteps,
   fileSystemStep,
   firstCopyStep,
+  fullCopyStep,
   handlerStep,
   lastCopyStep,
   moveAsideStep,
@@ -56,7 +57,7 @@ import {
 import { chooseDisks } from './disks.ts'
 import { chooseResource, deviceOf, fileOf, loadModule, resourceText } from './drbdResource.ts'
 import type { Storage } from './files.ts'
-import { findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from './folders.ts'
+import { type DataFolders, findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from './folders.ts'
 import { freeBindSteps } from './freeBind.ts'
 import { keptIn } from './keptFolders.ts'
 import type { Machine } from './machine.ts'
@@ -73,7 +74,7 @@ import type { Outline } from './record.ts'
 import { newEnding, ownDataOn, planSecondNode, type SecondNode, type SettingsTools } from './secondNode.ts'
 import { checkNoPipes, type Edit, editSteps, missingOn } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
-import { shell } from './shell.ts'
+import { shell, withTrust } from './shell.ts'
 import { filesStep, isTrue, type NewFile, printedLines, type Step, script, undoneBy } from './steps.ts'
 import { accountsOf, joinSurveys, type Survey } from './survey.ts'
 import { timesOf } from './times.ts'
@@ -85,6 +86,8 @@ export interface DataTools extends SettingsTools {
   readonly bar: ProgressBar
   /** Whether a trial follows: by `--prove`, or unless the administrator declines it. */
   readonly trial: 'ordered' | 'offered' | 'none'
+  /** For a pair that runs: the units of the group that are stopped too. */
+  readonly running?: { readonly paused: readonly string[] } | undefined
 }
 
 /** The steps of a disk or a database, by their place among the usual ones. */
@@ -193,7 +196,7 @@ export async function planData(
     pair,
     {
       ...{ application, survey: asked.all, paths, group, units, ending, hasNoData: false },
-      moving: [...moving, ...keptIn(services.words)],
+      moving: [...moving, ...answers.present, ...keptIn(services.words)],
       ownData: database?.folders ?? [],
       leftOut: comparedIn(compared).leftOut,
     },
@@ -234,12 +237,14 @@ export async function planData(
       const { conflicts, warnings } = await compareVersions(pair, units)
       failIf(conflicts[0])
       for (const warning of warnings) tools.warn(warning)
-      for (const machine of disk ? pair : []) await loadModule(machine)
+      for (const machine of data.disk?.devices.length ? pair : []) await loadModule(machine)
       await checkEmpty(pair, recipes, data.erased)
     },
   }
   const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
-  const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
+  const stopped =
+    listed([...(tools.running?.paused ?? []), ...services.units, ...(database ? ['the database'] : [])]) ||
+    disk!.folders.mount
   const sections = sectionsFor(site, asked.moved, [...compared, ...second.compared], database?.section)
   const hasLogins = recipes.includes(mariadb)
   return {
@@ -250,8 +255,8 @@ export async function planData(
     stopped: all('stopped'),
     storage: { resources, section: sections.text, files: [...sections.files, ...(database?.files ?? [])] },
     second,
-    aboutDisk: disk ? [disk.about] : [],
-    checks: [check, ...pair.map(guardStep).reverse(), ...(database?.checks ?? [])],
+    aboutDisk: disk?.about ?? [],
+    checks: [check, ...(tools.running ? [] : pair.map(guardStep).reverse()), ...(database?.checks ?? [])],
     settings: [...binds.flat(), ...second.steps, ...changes],
     outline: {
       group,
@@ -409,17 +414,13 @@ const isPlain = (path: string, { folders }: Paths): boolean =>
 const isInUse = (path: string, { folders }: Application, paths: Paths): boolean =>
   !isPlain(path, paths) && folders.some(one => isWithin(one.path, path) || isWithin(path, one.path))
 
-async function planDisk(
-  { pair, answers, data, network, ending, tools }: Site,
-  wanted: NonNullable<DataAnswers['disk']>,
-  asked: Asked,
-) {
+type WantedDisk = NonNullable<DataAnswers['disk']>
+
+/** Which folders move to the disk, and where that is mounted. */
+async function planFolders({ pair, answers, tools }: Site, wanted: WantedDisk, asked: Asked) {
   const [here, there] = pair
   const { moved, paths } = asked
   const recipes = recipesOf(answers.services.units)
-  if (here.architecture !== there.architecture && recipes.some(({ isBinary }) => isBinary))
-    throw failure`${here.name} has the architecture ${here.architecture}, and ${there.name} has ${there.architecture}, so the database of one could not read the files of the other\nChoose two machines of one kind.`
-  const disks = await chooseDisks(pair, wanted.devices, data.erased)
   const first = mountFor(wanted.mount, recipes, here.installer, asked)
   if (first !== wanted.mount)
     tools.warn(`the data are in ${first}, so that folder moves to the disk, and not ${wanted.mount}`)
@@ -438,8 +439,14 @@ async function planDisk(
   const isTaken =
     isInUse(first, answers.application, paths) ||
     (further.length > 0 && paths.folders.some(({ path }) => path === first))
-  const mount = hasLinks && isTaken ? ownMountFor(answers.group) : first
-  const folders = await findFolders(
+  const mount = wanted.used ?? (hasLinks && isTaken ? freeMountFor(here, answers) : first)
+  const isUsed = wanted.used !== undefined
+  const isCopied = [first, ...further, ...usual, ...reported].some(
+    path => !isWithin(path, mount) && paths.folders.some(one => one.path === path),
+  )
+  if (isUsed && isCopied && !(await isTrue(here.remote, withTrust('roots_alone "$1/"'), [mount])))
+    throw failure`another account than root can change ${mount}, and could replace what is put there; name a new disk with --disk DEVICE`
+  const found = await findFolders(
     pair,
     mount,
     {
@@ -448,10 +455,12 @@ async function planDisk(
         path => path !== wanted.mount,
       ),
       ofRoot: recipes.flatMap(({ ofRoot }) => ofRoot ?? []),
-      inside: [...real, ...moved.served],
+      inside: [...real, ...moved.served].filter(path => !answers.present.some(folder => isWithin(path, folder))),
+      isUsed,
     },
     tools.warn,
   )
+  const folders = { ...found, isUsed }
   const moving = [folders.mount, ...folders.linked]
   const [confined] = moved.profiles
   const renamed = folders.linked.find(path => real.some(data => isWithin(data, path)))
@@ -462,13 +471,84 @@ async function planDisk(
   )
     throw failure`AppArmor confines the service by the profile ${confined}, which goes by real paths, and ${renamed} would become a link into ${mount}\nLeave out --mount, or move ${renamed} below ${mount} and allow that in the profile.`
   if (here.release !== there.release && moved.locales.length > 0) tools.warn(sortsDifferently)
-  if (!hasRoom(disks[0].bytes, folders))
-    throw failure`${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
-  const unusedStep = await checkOpenFiles(here, answers.services.units, moving, tools.warn)
+  const { units } = answers.services
+  const originals = isUsed ? folders.linked : moving
+  const stopping = [...units, ...(tools.running?.paused ?? [])]
+  const unused = originals.length === 0 ? [] : [await checkOpenFiles(here, stopping, originals, tools.warn)]
   const users = answers.application.accounts.map(({ name }) => name)
   const owners = await ownersSteps(pair, folders, { users: [...moved.users, ...users], warn: tools.warn })
   const links = folders.linked.map(path => [path, nameOnDisk(path)] as const)
-  const forUpdates = await updateSteps(pair, [{ mount, units: answers.services.units, links }])
+  const forUpdates = await updateSteps(pair, [{ mount, units, links, hasMore: isUsed }])
+  const afterCopy = [
+    ...recipes.flatMap(({ afterCopy }) => afterCopy ?? []),
+    ...writtenAtOnce(
+      stopping,
+      stopping.length > units.length ? originals.map(path => ({ path, isOpen: false })) : written,
+      folders,
+      real,
+    ),
+  ]
+  const copyMs = 5 * folders.scanMs + folders.busyBytes / copySpeed
+  return { folders, moving, first: owners, beforeStop: [...forUpdates, ...unused], afterCopy, copyMs }
+}
+
+/** A group may have such a disk already. */
+function freeMountFor({ configuration }: Machine, { group }: SetupAnswers): string {
+  const usual = ownMountFor(group)
+  const count = configuration.split(`::${usual}`).length
+  return count === 1 ? usual : `${usual}${count}`
+}
+
+async function planUsedDisk(site: Site, wanted: WantedDisk, asked: Asked): Promise<DiskPart> {
+  const { pair, ending, tools } = site
+  const [here, there] = pair
+  const { beforeStop, afterCopy, ...placed } = await planFolders(site, wanted, asked)
+  const { folders } = placed
+  const { mount, linked } = folders
+  const [free] = await printedLines(here.remote, 'df -B1 --output=avail "$1" | tail -n 1', [mount])
+  // The group must go on writing there.
+  if (1.25 * folders.bytes + folders.mostBusyBytes > Number(free))
+    throw failure`the disk in ${mount} has too little room: ${megabytes(Number(free))} are free, for ${megabytes(folders.bytes)} in ${listed(linked)}\nMake it larger, or name a new one with --disk.`
+  const disk = { folders, ending }
+  const ifAny = <T>(...all: T[]): T[] => (linked.length === 0 ? [] : all)
+  return {
+    ...placed,
+    resources: [],
+    programs: ['rsync'],
+    shown: [],
+    about: ifAny(
+      `${listed(linked)} ${linked.length > 1 ? 'move' : 'moves'} to the disk in ${mount}. Links lead there from the old places.`,
+    ),
+    prepare: [...ifAny(moveAsideStep(there, disk, false), firstCopyStep(here, disk, tools.bar)), ...beforeStop],
+    stopped: ifAny(lastCopyStep(here, disk, afterCopy), moveAsideStep(here, disk, true)),
+    mayUndo: undefined,
+    outline: { resource: '', mount, bytes: 0, kept: linked.map(path => path + ending), copies: linked.map(nameOnDisk) },
+  }
+}
+
+interface DiskPart extends Part {
+  readonly resources: readonly string[]
+  readonly about: readonly string[]
+  readonly folders: DataFolders
+  readonly moving: readonly string[]
+  readonly copyMs: number
+  readonly mayUndo: string | undefined
+  readonly outline: NonNullable<Outline['disk']>
+}
+
+async function planDisk(site: Site, wanted: WantedDisk, asked: Asked): Promise<DiskPart> {
+  const { pair, answers, data, network, ending, tools } = site
+  const [here, there] = pair
+  const { moved } = asked
+  if (here.architecture !== there.architecture && recipesOf(answers.services.units).some(({ isBinary }) => isBinary))
+    throw failure`${here.name} has the architecture ${here.architecture}, and ${there.name} has ${there.architecture}, so the database of one could not read the files of the other\nChoose two machines of one kind.`
+  if (wanted.used !== undefined) return planUsedDisk(site, wanted, asked)
+  const disks = await chooseDisks(pair, wanted.devices, data.erased)
+  const { beforeStop, afterCopy, ...placed } = await planFolders(site, wanted, asked)
+  const { folders, moving } = placed
+  const { mount } = folders
+  if (!hasRoom(disks[0].bytes, folders))
+    throw failure`${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
   const resource = await chooseResource(
     pair,
     network,
@@ -481,16 +561,20 @@ async function planDisk(
     if (barred !== undefined) tools.warn(barred.replace('\n', '. '))
   }
   const disk = { resource, folders, ending, uuid: randomUUID() }
-  const unitSteps = await allInOrder([there, here].map(({ remote }) => diskBootSteps(remote, [], failIf)))
+  // A pair that runs has its own way to boot.
+  const booting = tools.running && /\bdrbddisk\b/.test(here.configuration) ? [] : [there, here]
+  const unitSteps = await allInOrder(booting.map(({ remote }) => diskBootSteps(remote, [], failIf)))
   // The handler is safe only if a power switch or a witness says which node is dead.
   const asksTandem = !data.personDecides
   const handler = (machine: Machine): Step[] => (asksTandem ? [handlerStep(machine, disk)] : [])
   return {
+    ...placed,
     resources: [`drbddisk::${resource.name}`, `Filesystem::${deviceOf(resource)}::${folders.mount}::ext4`],
     programs: ['drbdadm', 'rsync', 'mkfs.ext4'] as const,
     shown: [{ path: fileOf(resource), text: resourceText({ ...resource, secret: '***' }, asksTandem), mode: '644' }],
-    first: owners,
-    about: `${listed(outermost(moving.filter(path => path !== ownMountFor(answers.group))))} ${folders.linked.length > 0 ? 'move' : 'moves'} to ${disks[0].device}, which is formatted on both machines, and mounted on ${mount}.${folders.linked.length > 0 ? ' Links lead there from the old places.' : ''}`,
+    about: [
+      `${listed(outermost(moving.filter(path => !path.startsWith(ownMountFor(answers.group)))))} ${folders.linked.length > 0 ? 'move' : 'moves'} to ${disks[0].device}, which is formatted on both machines, and mounted on ${mount}.${folders.linked.length > 0 ? ' Links lead there from the old places.' : ''}`,
+    ],
     prepare: [
       ...unitSteps.flat(),
       moveAsideStep(there, disk, false),
@@ -498,22 +582,16 @@ async function planDisk(
       resourceStep(here, disks[0], disk),
       fileSystemStep(here, disks[0], disk),
       firstCopyStep(here, disk, tools.bar),
+      ...(tools.running ? [fullCopyStep(pair, disk, disks[0].bytes, tools.bar)] : []),
       ...handler(there),
-      ...forUpdates,
-      unusedStep,
+      ...beforeStop,
     ],
     stopped: [
-      lastCopyStep(here, disk, [
-        ...recipes.flatMap(({ afterCopy }) => afterCopy ?? []),
-        ...writtenAtOnce(answers.services.units, written, folders, real),
-      ]),
+      lastCopyStep(here, disk, afterCopy),
       releaseStep(here, disk),
       ...handler(here),
       moveAsideStep(here, disk, true),
     ],
-    folders,
-    moving,
-    copyMs: 5 * folders.scanMs + folders.busyBytes / copySpeed,
     mayUndo: unusedScript(disks[0], disk),
     outline: {
       resource: resource.name,

@@ -20,7 +20,7 @@ import type { Pair } from './networks.ts'
 import type { Plan } from './plan.ts'
 import { offerProofs } from './proofs.ts'
 import { recipesOf } from './recipes.ts'
-import { hasData, removeRecord, type SetupRecord } from './record.ts'
+import { hasData, type Outline, removeRecord, type SetupRecord } from './record.ts'
 import { endGuard } from './services.ts'
 import { barOn, refuseOn, type SetupSession, showStatus } from './session.ts'
 import { askStatus, forAWhile, isSettled } from './start.ts'
@@ -35,7 +35,7 @@ export async function installServiceHere(
   pair: Pair,
   answers: SetupAnswers,
   { disk, hasDatabase, erased }: DataAnswers,
-  { flags, terminal }: SetupSession,
+  { flags, terminal, outcome }: SetupSession,
 ): Promise<SetupAnswers> {
   const [here] = pair
   const [lacking = [], ofOther = []] = answers.services.packages
@@ -47,6 +47,7 @@ export async function installServiceHere(
   if (flags.dryRun) throw failure`the other steps can be shown when ${here.name} has ${listed(others)}`
   if (!(await confirm(terminal, 'Install?', flags.yes)))
     throw failure`not confirmed; to go on without the question, add --yes`
+  outcome.changed = true
   await runSteps(steps, terminal)
   return { ...answers, services: { ...answers.services, packages: [[], ofOther] } }
 }
@@ -62,7 +63,7 @@ const reachIn =
   }
 
 /** While `work` runs, Ctrl-C and a lost terminal only ask it to end. */
-async function guarded<T>(
+export async function guarded<T>(
   record: SetupRecord,
   session: SetupSession,
   work: (run: GuardedRun) => Promise<T>,
@@ -101,6 +102,8 @@ async function concludeWithoutData({ outline }: SetupRecord, { flags, terminal }
 /** Undoes or finishes a setup that was broken off. Returns the exit code; undefined if a new setup may begin. */
 export async function goOn(here: Machine, record: SetupRecord, session: SetupSession): Promise<number | undefined> {
   const { flags, terminal } = session
+  if (record.addition) throw failure`an earlier "tandem add" was broken off; type that command again`
+  session.outcome.changed ||= !flags.dryRun
   const undo = () => guarded(record, session, run => undoAll(here.remote, record, run))
   const earlier = `An earlier "tandem setup" with ${record.hosts[0]!.name} was broken off`
   // A pair without data may have become whole meanwhile, and serve clients.
@@ -140,14 +143,17 @@ async function finishEarlier(here: Machine, record: SetupRecord, session: SetupS
     return refuseOn(session.terminal)(
       'the service may have written new data since, so that setup cannot be undone; leave out --undo',
     )
-  const there = await reachIn(record, session)(record.hosts[0]!.name).catch(failHandedOver(here.remote))
+  const there = await reachIn(record, session)(record.hosts[0]!.name).catch(failHandedOver(here.remote, record.outline))
   await guarded(record, session, run => finish([here, there], record.outline, run))
   return conclude([here, there], record, session)
 }
 
 async function conclude(pair: Pair, record: SetupRecord, session: SetupSession, before?: Answers): Promise<number> {
-  const { terminal } = session
-  const { outline } = record
+  session.terminal.out(`\nThe pair runs.\n${sayNotes(record.outline)}`)
+  return prove(pair, record, session, before)
+}
+
+export function sayNotes(outline: Outline): string {
   const kept = outline.disk?.kept.filter(path => existsSync(path)) ?? []
   const notes = [
     ...(kept.length === 0
@@ -158,8 +164,7 @@ async function conclude(pair: Pair, record: SetupRecord, session: SetupSession, 
       ? [`Clients of the database must use ${outline.address}: only that address leads to the primary after a move.`]
       : []),
   ]
-  terminal.out(`\nThe pair runs.\n${notes.map(note => `${wrap(note, 96).join('\n')}\n`).join('')}`)
-  return prove(pair, record, session, before)
+  return notes.map(note => `${wrap(note, 96).join('\n')}\n`).join('')
 }
 
 /** For some seconds after a node has returned, the other one may still go on alone, and no take-over is promised. */
@@ -199,6 +204,6 @@ export async function prove(
   terminal.out(left.length === 0 ? '\n' : `\n${intro}, type:\n${left.map(command => `  ${command}\n`).join('')}\n`)
   await forAWhile(pair, isPastWitnessVote, 10_000).catch(orElse(undefined))
   await showStatus(flags, terminal)
-  if (!isTried) terminal.out(`\nThe service is not tried on ${there.name}. To try it, type:\n  ${toProve(hosts)}\n`)
+  if (!isTried) terminal.out(`\nThe service is not tried on ${there.name}. To try it, type:\n  ${toProve(record)}\n`)
   return exit.done
 }

@@ -2,7 +2,9 @@
  * The steps that make the replicated disk and carry the data to it. Until the last of them has run, the original folders have the
  * newest data, so each undo may throw the copy away.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { caught, failure, orElse, reworded } from '../../common/failure.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
@@ -11,6 +13,7 @@ import { type Disk, inspectDisk, saySignatures } from './disks.ts'
 import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
 import { type DataFolders, nameOnDisk } from './folders.ts'
 import type { Machine } from './machine.ts'
+import type { Pair } from './networks.ts'
 import { workDir } from './record.ts'
 import { shell, withTrust } from './shell.ts'
 import {
@@ -99,29 +102,46 @@ export function fileSystemStep({ remote, name }: Machine, disk: Disk, { resource
 /** The folders of one disk. `names`: those of the linked ones on the disk, where a person has chosen them. */
 export interface Moved extends Pick<DataFolders, 'mount' | 'linked' | 'bytes'> {
   readonly names?: readonly string[]
+  /** A group has the disk mounted, so only the linked folders move. */
+  readonly isUsed?: boolean
 }
 
 type Aside = { readonly folders: Moved; readonly ending: string }
 
+const forDisk = ({ mount, isUsed }: Pick<Moved, 'mount' | 'isUsed'>, text: string): string =>
+  isUsed ? `used_disk=${shellWord(mount)}\n${text}` : text
+
+/** Runs a script that writes to the copy. */
+const onCopy = (remote: Remote, folders: Moved, text: string, args: readonly string[]): Promise<void> =>
+  folders.isUsed
+    ? script(remote, forDisk(folders, shell('on-used-disk')), [text, ...args], endless)
+    : script(remote, text, args, endless)
+
+const linkArgs = ({ linked, names }: Moved): string[] =>
+  linked.flatMap((path, at) => [path, names?.[at] ?? nameOnDisk(path)])
+
 /** The mount point comes last. */
-const copyArgs = ({ mount, linked, names }: Moved): string[] => [
-  ...linked.flatMap((path, at) => [path, names?.[at] ?? nameOnDisk(path)]),
-  mount,
-  '',
-]
+const copyArgs = (folders: Moved): string[] => [...linkArgs(folders), ...(folders.isUsed ? [] : [folders.mount, ''])]
 
-const allOf = ({ mount, linked, bytes }: Moved): string => listed(bytes === 0 ? [mount] : [...linked, mount])
+const allOf = ({ mount, linked, bytes, isUsed }: Moved): string =>
+  listed(isUsed ? linked : bytes === 0 ? [mount] : [...linked, mount])
 
-export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, bar: ProgressBar): Step {
+const theDisk = ({ mount, isUsed }: Moved): string => (isUsed ? `the disk in ${mount}` : 'the new disk')
+
+export function firstCopyStep({ remote, name }: Machine, { folders }: Aside, bar: ProgressBar): Step {
+  const removeCopy = forDisk(folders, withTrust(`${shell('end-copy')}remove "$staging"`))
+  const place = folders.isUsed ? folders.mount : staging
   const used = async (): Promise<number> =>
-    Number((await printedLines(remote, `df -B1 --output=used ${staging}`).catch(orElse([])))[1])
+    Number((await printedLines(remote, 'df -B1 --output=used "$1"', [place]).catch(orElse([])))[1])
   return {
     node: name,
-    says: `copy ${allOf(folders)} to the new disk, while the service runs`,
+    says: `copy ${allOf(folders)} to ${theDisk(folders)}, while the service runs`,
+    ...(folders.isUsed && undoneBy(remote, removeCopy)),
     async run(interrupt) {
+      if (folders.isUsed) await script(remote, removeCopy, [], endless)
       const empty = await used()
       const once = async (): Promise<void> =>
-        interrupt?.aborted ? undefined : script(remote, shell('copy-folders'), ['no', ...copyArgs(folders)], endless)
+        interrupt?.aborted ? undefined : onCopy(remote, folders, shell('copy-folders'), ['no', ...copyArgs(folders)])
       // The second copy takes what has changed during the long first one, so that little is left for the last.
       const copying = script(remote, `rm -f ${workDir}/since`).then(once).then(once)
       await whileWorking(copying, async () => {
@@ -135,25 +155,25 @@ export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, b
   }
 }
 
-const originals = ({ folders, ending }: Aside): string[] => [ending, folders.mount, ...folders.linked]
+const originals = ({ folders, ending }: Aside): string[] => [
+  ending,
+  ...(folders.isUsed ? [] : [folders.mount]),
+  ...folders.linked,
+]
 
 /** A client or a backup that reads the whole disk fails on this folder of root. fsck makes it again when it needs it. */
-const withoutLostAndFound = `rmdir ${staging}/lost+found 2>/dev/null || :`
+const withoutLostAndFound = 'rmdir "$staging/lost+found" 2>/dev/null || :'
 
 /** @param afterCopy scripts that get the folder of the new file system as $1. */
-export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, afterCopy: readonly string[]): Step {
+export function lastCopyStep({ remote, name }: Machine, disk: Aside, afterCopy: readonly string[]): Step {
   return {
     node: name,
     says: 'copy what has changed since, while the service is stopped',
     async run() {
       await script(remote, shell('note-originals'), originals(disk), endless)
-      await script(remote, shell('copy-folders'), ['yes', ...copyArgs(disk.folders)], endless)
-      await script(
-        remote,
-        withTrust([shell('no-users'), `set -- ${staging}`, withoutLostAndFound, ...afterCopy].join('\n')),
-        originals(disk),
-        endless,
-      )
+      await onCopy(remote, disk.folders, shell('copy-folders'), ['yes', ...copyArgs(disk.folders)])
+      const last = [shell('lib-work'), shell('no-users'), 'set -- "$staging"', withoutLostAndFound, ...afterCopy]
+      await onCopy(remote, disk.folders, withTrust(last.join('\n')), originals(disk))
     },
   }
 }
@@ -178,16 +198,49 @@ export const releaseStep = ({ remote, name }: Machine, { resource }: NewDisk): S
 /** No program finds the folders after their rename. So only a check after it shows that none uses them, and that the copy lacks nothing. */
 export function moveAsideStep({ remote, name }: Machine, disk: Aside, wasCopied: boolean): Step {
   const { folders, ending } = disk
-  const args = [ending, folders.mount, ...copyArgs(folders).slice(0, -2)]
-  const links = folders.linked.length === 0 ? '' : `; link ${listed(folders.linked)} to the new disk`
+  const args = [ending, folders.mount, ...linkArgs(folders)]
+  const links = folders.linked.length === 0 ? '' : `; link ${listed(folders.linked)} to ${theDisk(folders)}`
   return {
     node: name,
     says: `move the original ${allOf(folders)} aside, with the ending ${ending}${links}`,
     async run() {
-      await script(remote, shell('move-aside'), args, patient)
+      await script(remote, forDisk(folders, shell('move-aside')), args, patient)
       await script(remote, shell(wasCopied ? 'originals-as-noted' : 'no-users'), originals(disk), endless)
     },
     ...undoneBy(remote, shell('move-back'), args),
+  }
+}
+
+/** The service may have written to these copies before it failed, so the undo only renames them. */
+export function placeCopiesStep(remote: Remote, mount: string, names: readonly string[], ending: string): Step {
+  const aside = withTrust(`ending=$1; shift; for path; do rename "$path" '' "$ending"; done`)
+  return {
+    node: remote.name,
+    says: `give the copies their names in ${mount}`,
+    run: () => script(remote, forDisk({ mount, isUsed: true }, shell('place-copies')), names, patient),
+    ...undoneBy(remote, aside, [ending, ...names.map(name => `${mount}/${name}`)]),
+  }
+}
+
+/** A group cannot move while one of its disks has only one copy. So a running group gets a new disk only after its first sync. */
+export function fullCopyStep([here, there]: Pair, { resource }: NewDisk, bytes: number, bar: ProgressBar): Step {
+  async function isWhole(): Promise<boolean> {
+    const state = (await printedLines(here.remote, 'drbdsetup events2 --now --statistics "$1"', [resource.name])).join()
+    if (!state.includes('connection:Connected')) throw failure`DRBD has lost its connection`
+    const leftKiB = Number(/out-of-sync:(\d+)/.exec(state)?.[1] ?? 0)
+    bar.show({ doing: 'first sync', bytes: { done: Math.max(0, bytes - 1024 * leftKiB), about: bytes } })
+    return state.includes('peer-disk:UpToDate')
+  }
+  return {
+    node: there.name,
+    says: 'wait until DRBD has copied the whole disk to it',
+    async run(interrupt) {
+      try {
+        while (!interrupt?.aborted && !(await isWhole())) await sleep(1_000)
+      } finally {
+        bar.end()
+      }
+    },
   }
 }
 

@@ -13,13 +13,14 @@ import { shell } from './shell.ts'
 import { untilStatus } from './start.ts'
 import { endless, printedLines, type Step, script, whileWorking } from './steps.ts'
 
-export const serves = ({ groups }: Status): boolean => groups.length > 0 && groups.every(isServing)
-
 export const serveStep = ([{ remote, name }]: Pair, { group }: Outline): Step => ({
   node: name,
   says: `wait until ${group} runs`,
   run: () =>
-    untilStatus(remote, status => (serves(status) ? 'done' : status.groups.some(isFailed) ? 'failed' : 'not yet')),
+    untilStatus(remote, ({ groups }) => {
+      const found = groups.find(one => one.name === group)
+      return found && isServing(found) ? 'done' : found && isFailed(found) ? 'failed' : 'not yet'
+    }),
 })
 
 export function firstSyncSteps(pair: Pair, outline: Outline, bar: ProgressBar): Step[] {
@@ -28,7 +29,7 @@ export function firstSyncSteps(pair: Pair, outline: Outline, bar: ProgressBar): 
   return [
     ...(database ? [databaseCopyStep(pair, database, bar)] : []),
     ...(logins.length > 0 ? [loginFilesStep(pair, logins)] : []),
-    ...(disk ? [diskSyncStep(pair, disk, bar)] : []),
+    ...(disk?.resource ? [diskSyncStep(pair, disk, bar)] : []),
   ]
 }
 

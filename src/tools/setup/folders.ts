@@ -56,7 +56,11 @@ export interface WantedFolders {
   readonly reported: readonly string[]
   /** Folders that root will make and use below the mount point, as in `the list of the NFS clients`. */
   readonly ofRoot: readonly string[]
+  /** A group has the disk mounted there. */
+  readonly isUsed?: boolean
 }
+
+const noFolders = { linked: [], uids: [], gids: [], bytes: 0, files: 0, busyBytes: 0, mostBusyBytes: 0, scanMs: 0 }
 
 export async function findFolders(
   pair: Pair,
@@ -65,14 +69,14 @@ export async function findFolders(
   warn: (text: string) => void,
 ): Promise<DataFolders> {
   const [here] = pair
-  const { moving, inside } = wanted
+  const { moving, inside, isUsed } = wanted
   const outside = outermost(moving).filter(path => !isWithin(path, mount) && !isWithin(mount, path))
   const linked = await printedLines(
     here.remote,
     'for path; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done',
     outside,
   )
-  const all = [mount, ...linked]
+  const all = isUsed ? linked : [mount, ...linked]
   const on = (name: string) => reworded(why => `on ${name}, ${why}`)
   for (const { remote, name } of pair) {
     const [obstacle] = await printedLines(remote, shell('folder-obstacles'), all).catch(on(name))
@@ -85,14 +89,15 @@ export async function findFolders(
   }
   await checkNames(pair, mount, linked)
   // Data outside the moving folders would stay behind at a take-over.
-  const leftOut = inside.find(path => !all.some(folder => isWithin(path, folder)))
+  const leftOut = inside.find(path => ![mount, ...linked].some(folder => isWithin(path, folder)))
   if (leftOut !== undefined)
     throw failure`the service keeps data in ${leftOut}, which would not be on the replicated disk\nMove these data below ${mount}, or write a folder that contains all data, such as: --mount ${shellWord(leftOut)}`
   await checkOwners(pair, mount, linked, wanted)
-  await checkLinks(pair, all, warn)
+  if (all.length > 0) await checkLinks(pair, all, mount, warn)
   // The copy would find that out only after the disks are erased.
   await script(here.remote, withTrust('without_links /usr/share /usr/share true')).catch(on(here.name))
-  return measureFolders(here, mount, linked)
+  if (all.length === 0) return { ...noFolders, mount }
+  return { ...(await measureFolders(here, all[0]!, all.slice(1))), mount, linked }
 }
 
 export async function measureFolders(
@@ -175,8 +180,13 @@ function adviseMount(lines: readonly string[], inside: readonly string[]): strin
 }
 
 /** What is behind a link to another folder stays on this host. Packages and settings are on both machines. */
-async function checkLinks([here, there]: Pair, all: readonly string[], warn: (text: string) => void): Promise<void> {
-  const inside = [...all, '/usr', '/etc', '/run', '/tmp', '/proc', '/dev'].join(' ')
+async function checkLinks(
+  [here, there]: Pair,
+  all: readonly string[],
+  mount: string,
+  warn: (text: string) => void,
+): Promise<void> {
+  const inside = [mount, ...all, '/usr', '/etc', '/run', '/tmp', '/proc', '/dev'].join(' ')
   const targets = await printedLines(here.remote, shell('links-that-leave'), [inside, ...all], endless)
   const sayLink = (target: string): string =>
     `a symbolic link in ${listed(all)} leads to ${target}, which is not replicated`

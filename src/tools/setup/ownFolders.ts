@@ -91,7 +91,7 @@ export function judge(
  */
 export function writtenAtOnce(
   units: readonly string[],
-  written: readonly OwnFolder[],
+  written: readonly Pick<OwnFolder, 'path' | 'isOpen'>[],
   { mount, linked }: Pick<DataFolders, 'mount' | 'linked'>,
   data: readonly string[],
 ): string[] {

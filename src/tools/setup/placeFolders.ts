@@ -14,6 +14,7 @@ import { printedLines, type WhyNot } from './steps.ts'
 
 export interface PlacedAnswers extends SetupAnswers {
   readonly application: Application
+  readonly present: readonly string[]
   /** The folders that this command gives a `keep::`. */
   readonly kept: readonly string[]
   /** For `compare` in agents.ini. */
@@ -43,11 +44,13 @@ async function whyNotAdded([here]: Pair, words: readonly string[], { installatio
   )
 }
 
+/** @param present the folders that come with the group already. */
 export async function placeFolders(
   pair: Pair,
   answers: SetupAnswers,
   flags: AnswerFlags,
   warn: (text: string) => void,
+  present: readonly string[] = [],
 ): Promise<PlacedAnswers> {
   const [here, there] = pair
   const { services, data, hasNoData } = answers
@@ -55,7 +58,7 @@ export async function placeFolders(
   const server = data?.hasDatabase ? await serverUnit(here) : undefined
   const scope = {
     ...comparedIn(words),
-    moving: keptIn(services.words),
+    moving: [...present, ...keptIn(services.words)],
     units: [...services.units, ...(server ? [server] : [])],
   }
   const onDisk = data?.disk ? [data.disk.mount, ...data.disk.more] : []
@@ -103,6 +106,7 @@ export async function placeFolders(
       units: [...companions, ...services.units],
     },
     application,
+    present,
     kept,
     compared: words,
   }
@@ -110,7 +114,7 @@ export async function placeFolders(
 
 /** On the disk, keys for ssh would be missing on the waiting node. On one host, the files would be missing after a take-over. */
 async function whyLogin({ remote }: Machine, folders: readonly string[]): Promise<WhyNot> {
-  const find = `for path; do if [ -e "$path/.ssh" ] && getent passwd | awk -F: '$3 >= 1000 { print $6 }' | grep -qxF "$path"; then echo "$path"; fi; done`
+  const find = `for path; do if [ -e "$path/.ssh" ] && getent passwd | awk -F: '$3 >= 1000 { print $6 }' | grep -qxF -- "$path"; then echo "$path"; fi; done`
   const homes = await printedLines(remote, find, folders)
   if (homes.length === 0) return undefined
   return `the service can write to ${listed(homes)}, where a user also has keys for ssh

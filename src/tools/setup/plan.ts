@@ -81,7 +81,12 @@ export async function makePlan(pair: Pair, answers: PlacedAnswers, flags: PlanFl
   const storage = data && { ...data.storage, protection: { ...answers.data, witness: link } }
   const key = randomBytes(32)
   const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage, compared)
-  const usual = await usualSteps(pair, answers, flags, filesNow, second, data)
+  // With data, the protection may rest on the file of DRBD, which a later step writes.
+  failIf(mistakesIn(filesNow(), here.name, data ? [] : unprotected))
+  const usual = await usualSteps(pair, answers, flags, second, data)
+  const writes = await allInOrder(pair.map(machine => filesStep(machine, filesNow)))
+  const hosts = pair.map((machine, at) => hostsSteps(machine, pair[1 - at]!.name, address.network[1 - at]!.address))
+  const write = [...writes.toReversed(), ...hosts.toReversed().flat()]
   const forWitness = (): NewFile[] => filesForWitness(pair, answers, links[0]!, key, storage!, link!, pace.now().pace)
   const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
   // With data, most warnings only say that the copy is not finished. The last status shows those that remain.
@@ -104,11 +109,11 @@ export async function makePlan(pair: Pair, answers: PlacedAnswers, flags: PlanFl
         ...data.checks,
         ...usual.handOver[1]!,
         ...data.settings,
-        ...usual.write,
+        ...write,
         ...keeping,
         ...data.prepare,
       ]
-    : [...usual.install, ...pace.steps, ...usual.write, ...usual.handOver[1]!, ...second.steps, ...keeping]
+    : [...usual.install, ...pace.steps, ...write, ...usual.handOver[1]!, ...second.steps, ...keeping]
   // Without data the start can be undone too. The other node then stops first, or it would take over.
   const start = [
     ...pair.map(({ remote }) => startStep(remote)),
@@ -122,12 +127,7 @@ export async function makePlan(pair: Pair, answers: PlacedAnswers, flags: PlanFl
     certificates: pins.shown,
     aboutTimes: pace.now().says,
     about: data?.about ?? (hasSwitches ? [] : aboutUnfenced(answers, there.name)),
-    aboutFolders: [
-      ...(data?.aboutDisk ?? []),
-      ...(kept.length === 0
-        ? []
-        : [`Each change of ${listed(kept)} follows by itself. ${aboutKey} To compare instead, add --deploy-to-both.`]),
-    ],
+    aboutFolders: aboutFolders(answers, data),
     second,
     onlyHere: await findOnlyHere(pair, answers.application, second.covered),
     outline: data?.outline ?? { group, address: address.address, units: [...services.units], hasSwitches },
@@ -135,13 +135,26 @@ export async function makePlan(pair: Pair, answers: PlacedAnswers, flags: PlanFl
   }
 }
 
-async function planWithoutData(pair: Pair, answers: PlacedAnswers, tools: PlanTools): Promise<SecondNode> {
+export const aboutFolders = ({ kept }: PlacedAnswers, data: DataPlan | undefined): string[] => [
+  ...(data?.aboutDisk ?? []),
+  ...(kept.length === 0
+    ? []
+    : [`Each change of ${listed(kept)} follows by itself. ${aboutKey} To compare instead, add --deploy-to-both.`]),
+]
+
+export async function planWithoutData(pair: Pair, answers: PlacedAnswers, tools: PlanTools): Promise<SecondNode> {
   const { application, services, group, compared, hasNoData = false } = answers
   const { survey } = application
   const { units, words } = services
   await checkNoPipes(pair[0], settingsOf(units.filter(unit => recipesOf([unit]).length > 0)))
   const paths = await surveyPaths(pair[0], survey, [])
-  const scope = { group, units, moving: keptIn(words), leftOut: comparedIn(compared).leftOut, hasNoData }
+  const scope = {
+    group,
+    units,
+    moving: [...answers.present, ...keptIn(words)],
+    leftOut: comparedIn(compared).leftOut,
+    hasNoData,
+  }
   const second = await planSecondNode(pair, { ...scope, application, survey, paths, ending: newEnding() }, tools)
   for (const warning of [...survey.warnings, ...second.needs.warnings]) tools.warn(warning)
   return second
@@ -175,18 +188,15 @@ async function planPace(pair: Pair, answers: Known, flags: PlanFlags, warn: (tex
 }
 
 /** The steps that each pair needs. `handOver` is in the order of the pair. */
-async function usualSteps(
+export async function usualSteps(
   pair: Pair,
   answers: PlacedAnswers,
   flags: PlanFlags,
-  filesNow: () => NewFile[],
   second: SecondNode,
   data?: DataPlan,
 ) {
   const [here] = pair
-  const { address, services, fencing } = answers
-  // With data, the protection may rest on the file of DRBD, which a later step writes.
-  failIf(mistakesIn(filesNow(), here.name, data ? [] : unprotected))
+  const { services, fencing } = answers
   const programs = [...(data?.programs ?? []), ...(answers.kept.length > 0 ? (['rsync'] as const) : [])]
   const installs = await allInOrder(
     pair.map(async (machine, at) => {
@@ -205,18 +215,15 @@ async function usualSteps(
       )
     }),
   )
-  const writes = await allInOrder(pair.map(machine => filesStep(machine, filesNow)))
   const handOvers = await allInOrder(
     pair.map(machine =>
       services.units.length === 0 ? [] : handOverStep(machine, services.units, data?.outline.disk?.mount),
     ),
   )
-  const hosts = pair.map((machine, at) => hostsSteps(machine, pair[1 - at]!.name, address.network[1 - at]!.address))
   const install = installs.toReversed().flat()
   return {
     // The purge of a database deletes its data.
     install: data ? install.map(step => ({ ...step, undo: undefined })) : install,
-    write: [...writes.toReversed(), ...hosts.toReversed().flat()],
     handOver: handOvers.map(step => [step].flat()),
   }
 }

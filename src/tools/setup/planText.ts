@@ -12,7 +12,7 @@ const mostLines = 50
 const brokenOff = 'If a power cut or a lost connection breaks this command off, type it again. No data are lost.'
 
 const paragraphs = (texts: readonly (string | undefined)[]): string =>
-  texts.flatMap(text => (text === undefined ? [] : `${wrap(text, 96).join('\n')}\n\n`)).join('')
+  texts.flatMap(text => (!text ? [] : `${wrap(text, 96).join('\n')}\n\n`)).join('')
 
 const few = (names: readonly string[], most: number): string =>
   listed(names.length > most + 1 ? [...names.slice(0, most), `${names.length - most} more`] : names)
@@ -39,6 +39,6 @@ export function renderPlan([here, there]: Pair, plan: Plan, later: readonly Step
   ]
   const line = renderFiles(files.filter(({ path }) => basename(path) === 'haresources'))
   const notable = renderSteps(steps.filter(({ erases, isNotable }) => erases || isNotable))
-  const summary = `${there.name} gets ${['Tandem', ...gets].join('; ')}. What is replaced stays under another name. To see all files and all ${steps.length} steps, add --verbose.`
+  const summary = `${there.name} gets ${[...(there.nodes ? [] : ['Tandem']), ...gets].join('; ') || 'no package and no file'}. What is replaced stays under another name. To see all files and all ${steps.length} steps, add --verbose.`
   return `\n${line}\n${certificates}${paragraphs([summary])}${notable}${notable && '\n'}${paragraphs([aboutTimes])}${end(4)}`
 }

@@ -79,8 +79,8 @@ export async function offerProofs(offer: Offer): Promise<Proven> {
 }
 
 /** Lets the test clients write during the work, judges their writes, and removes all that they have needed. */
-function whileWriting(
-  { pair: [here, known], record, guarded, before }: Offer,
+export function whileWriting(
+  { pair: [here, known], record, guarded, before }: Pick<Offer, 'pair' | 'record' | 'guarded' | 'before'>,
   work: (trial: TestMove, run: GuardedRun) => Promise<void>,
 ): Promise<void> {
   const { address, group, units } = record.outline

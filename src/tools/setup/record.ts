@@ -1,5 +1,5 @@
 /**
- * The record of a `tandem setup`. It is written to disk before each step, so that the next call of the command
+ * The record of a `tandem setup` or `tandem add`. It is written to disk before each step, so that the next call of the command
  * can undo the steps or finish them, whatever has ended this one.
  */
 import * as v from 'valibot'
@@ -26,8 +26,18 @@ const Outline = v.object({
   hasRootPassword: v.optional(v.boolean()),
   /** The units that stop with the service. They are started again when it runs. */
   dependents: v.optional(v.array(v.string())),
-  /** `kept`: the original folders, under their new names. */
-  disk: v.optional(v.object({ resource: v.string(), mount: v.string(), bytes: v.number(), kept: v.array(v.string()) })),
+  disk: v.optional(
+    v.object({
+      /** Empty for a disk that the group had before. */
+      resource: v.string(),
+      mount: v.string(),
+      bytes: v.number(),
+      /** The original folders, under their new names. */
+      kept: v.array(v.string()),
+      /** The names that the copies get on a disk that the group had before. */
+      copies: v.optional(v.array(v.string())),
+    }),
+  ),
   database: v.optional(
     v.object({ port: v.number(), unit: v.optional(v.string()), roundFloats: v.optional(v.boolean()) }),
   ),
@@ -41,9 +51,22 @@ export const hasData = ({ disk, database }: Outline): boolean => disk !== undefi
 /** For the steps that have begun, oldest first. */
 export const Undos = v.array(v.object({ node: v.string(), says: v.string(), script: v.string() }))
 
+const Addition = v.object({
+  /** The texts of files in /etc/ha.d. Empty once the nodes have them. */
+  edits: v.array(v.object({ name: v.string(), from: v.string(), to: v.string() })),
+  /** The resources that the group gets. */
+  words: v.array(v.string()),
+  /** The group is in maintenance, and its services are stopped. */
+  isPaused: v.boolean(),
+})
+
+export type Addition = v.InferOutput<typeof Addition>
+
 const SetupRecord = v.object({
-  /** Version 1 has only pairs with data, and no trial. */
-  version: v.picklist([1, 2]),
+  /** Version 1 has only pairs with data, and no trial. Version 3 has `addition`. */
+  version: v.picklist([1, 2, 3]),
+  /** Of `tandem add`. */
+  addition: v.optional(Addition),
   /** The other hosts, each with the word that ssh takes for it. The other node of the pair is the first. */
   hosts: v.array(v.object({ name: v.string(), target: v.string() })),
   outline: Outline,

@@ -11,12 +11,14 @@ import { type ProgressBar, progressBar } from '../../system/progress.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 import type { AnswerFlags } from './answers.ts'
 import { inspect, type Machine } from './machine.ts'
+import type { Outcome } from './outcome.ts'
 import type { PlanFlags } from './plan.ts'
 
 export interface SetupFlags extends RemoteFlags, AnswerFlags, PlanFlags {
   readonly color: boolean
   readonly undo?: boolean
   readonly verbose?: boolean
+  readonly json?: boolean
 }
 
 export interface SetupSession {
@@ -25,6 +27,7 @@ export interface SetupSession {
   readonly flags: SetupFlags
   readonly terminal: Terminal
   readonly logins: Logins
+  readonly outcome: Outcome
 }
 
 export interface Logins {

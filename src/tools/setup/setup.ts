@@ -5,7 +5,7 @@ import { attempt, Failure, failIf, failure, onFailure, reworded } from '../../co
 import { usualFolders } from '../../common/folders.ts'
 import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
-import { failOn, type Terminal, wrap } from '../../system/terminal.ts'
+import { failOn, type Terminal } from '../../system/terminal.ts'
 import { collectAnswers } from './answers.ts'
 import { lastSteps, startSteps } from './carryOutPlan.ts'
 import { wantsDisk } from './dataAnswers.ts'
@@ -13,6 +13,7 @@ import { goOn, installServiceHere, prove, runPlan } from './dialogue.ts'
 import { isWithin } from './folders.ts'
 import { inspect, type Machine, whyNotFree } from './machine.ts'
 import { type Pair, sayNoNetwork, sharedNetworks } from './networks.ts'
+import { warnOn, withOutcome } from './outcome.ts'
 import { placeFolders, wordsOf } from './placeFolders.ts'
 import { makePlan } from './plan.ts'
 import { renderPlan } from './planText.ts'
@@ -25,15 +26,32 @@ import { outlineOf } from './trial.ts'
 import { asWitness } from './witnessHost.ts'
 
 /** Runs the command for `[USER@]HOST`, and returns its exit code. A failure is a refusal, unless `changing` has caught it. */
-export function setup(target: string, flags: SetupFlags, terminal: Terminal): Promise<number> {
-  const logins = openLogins(flags, terminal)
-  return beginOrGoOn({ target, flags, terminal, logins })
-    .catch(onFailure(({ message }) => refuseOn(terminal)(message)))
-    .finally(logins.close)
-}
+export const setup = (target: string, flags: SetupFlags, terminal: Terminal): Promise<number> =>
+  inSession('setup', flags, terminal, session => beginOrGoOn({ ...session, target }))
+
+export const inSession = (
+  command: string,
+  flags: SetupFlags,
+  outer: Terminal,
+  work: (session: Omit<SetupSession, 'target'>) => Promise<number>,
+): Promise<number> =>
+  withOutcome(command, flags, outer, (terminal, outcome) => {
+    const logins = openLogins(flags, terminal)
+    return work({ flags, terminal, logins, outcome })
+      .catch(
+        onFailure(({ message, code }) =>
+          code === exit.usage
+            ? failOn(terminal)(code, message)
+            : outcome.changed
+              ? failOn(terminal)(exit.refused, message)
+              : refuseOn(terminal)(message),
+        ),
+      )
+      .finally(logins.close)
+  })
 
 /** Around all work that changes a machine: its failure must not say that nothing was changed. */
-const changing = <T>(work: Promise<T>, terminal: Terminal): Promise<T | number> =>
+export const changing = <T>(work: Promise<T>, terminal: Terminal): Promise<T | number> =>
   work.catch(onFailure(({ message }) => failOn(terminal)(exit.failed, message)))
 
 async function beginOrGoOn(session: SetupSession): Promise<number> {
@@ -51,7 +69,7 @@ async function beginOrGoOn(session: SetupSession): Promise<number> {
 }
 
 /** The command is typed again without a new check of the disks, and a boot may have given their names to others. */
-function withoutErasedDisks(flags: SetupFlags, terminal: Terminal): SetupFlags {
+export function withoutErasedDisks(flags: SetupFlags, terminal: Terminal): SetupFlags {
   const { erase = [] } = flags
   const kept = erase.filter(word => !word.includes('=/'))
   if (kept.length < erase.length)
@@ -79,7 +97,7 @@ async function makePair(pair: Pair, session: SetupSession): Promise<number> {
   failIf(witness && whyNotFree(witness))
   terminal.out(`\nChecking ${pair[0].name} and ${pair[1].name} ...\n`)
   const answers = given.data ? await installServiceHere(pair, given, given.data, session) : given
-  const warn = (text: string): void => terminal.out(`  ${wrap(`warning: ${text}`, 94).join('\n    ')}\n`)
+  const warn = warnOn(terminal, session.outcome)
   const tools = {
     warn,
     witness,
@@ -100,6 +118,7 @@ async function makePair(pair: Pair, session: SetupSession): Promise<number> {
   const later = hasData(plan.outline)
     ? [...startSteps(pair, plan.outline), ...lastSteps(pair, plan.outline, tools.bar)]
     : []
+  session.outcome.steps = [...plan.before, ...plan.stopped, ...later]
   terminal.out(renderPlan(pair, plan, later, flags.verbose === true))
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
@@ -111,6 +130,7 @@ async function makePair(pair: Pair, session: SetupSession): Promise<number> {
     { name: pair[1].name, target: session.target },
     ...(witness ? [{ name: witness.name, target: given.data!.witness! }] : []),
   ]
+  session.outcome.changed = true
   return changing(runPlan(pair, plan, hosts, session), terminal)
 }
 
@@ -139,7 +159,7 @@ async function again(pair: Pair, session: SetupSession): Promise<number> {
     (await folderApart(here, flags)) ??
     (await missingWish(here, flags))
   if (other !== undefined)
-    throw failure`${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`
+    throw failure`${already}, and their files do not have "${other}"\nTo give the pair a service, an address or data, type "tandem add" with those options. For other changes, edit the files in ${usualFolders.configDir}, then type: tandem push`
   const idle = pair.find(({ managers }) => !managers.includes('tandemd'))
   if (idle)
     throw failure`${already}, but tandemd does not run on ${idle.name}\nType there: systemctl enable --now tandemd`

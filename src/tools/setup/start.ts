@@ -125,6 +125,15 @@ function sayUnwell({ headline, causes = [], groups, problems }: Status): string 
   return [headline, ...new Set(lines)].join('\n')
 }
 
+/** Why a command that counts on both nodes must not begin. */
+export async function whyUnsettled(remote: Remote, isFine: (status: Status) => boolean): Promise<string | undefined> {
+  const status = await askStatus(remote)
+  if (status === undefined) return `tandemd does not run on ${remote.name}; first type there: systemctl start tandemd`
+  return isFine(status)
+    ? undefined
+    : `the cluster is not ready for that: ${status.headline}\nTo see what to do, type: tandem status`
+}
+
 type Progress = 'done' | 'not yet' | 'goes on' | 'failed'
 
 /** Waits until the status is `done`. The time limit begins anew each time that something `goes on`. */
@@ -150,7 +159,7 @@ export function forAWhile([here]: Pair, is: (status: Status) => boolean, limitMs
 }
 
 /** A node that returns may need long for its resync. */
-const isCopying = ({ drbd = [] }: Status): boolean => drbd.some(({ resync }) => resync !== undefined)
+export const isCopying = ({ drbd = [] }: Status): boolean => drbd.some(({ resync }) => resync !== undefined)
 
 export const waitStep = (remote: Remote, group: string): Step => ({
   node: remote.name,

@@ -60,27 +60,55 @@ interface ClusterWishes
   readonly failbackDelayMs?: number | undefined
 }
 
-export function haCfFor(wishes: ClusterWishes): string {
-  const { nodes, links, broadcasts = [], ping, fences = [], pace, autoFailback, failbackDelayMs } = wishes
+type Line = readonly [line: string, why?: string]
+
+export const textOfLines = (lines: readonly (Line | readonly string[])[]): string =>
+  lines.map(([line = '', why]) => (why === undefined ? `${line}\n` : `${line.padEnd(27)} # ${why}\n`)).join('')
+
+export function timeLines(pace: Pace): Line[] {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timesOf[pace]
-  // A node ignores the line with its own address. So each line names the interface of the node that sends to that address.
-  const ucast = (network: Wishes['links'][number]): string[][] =>
-    network.map((to, at) => [`ucast ${network[1 - at]!.device} ${to.address}`, `heartbeats to ${nodes[at]}`])
-  const { witness, watchdog, personDecides } = wishes.protection ?? {}
-  const isUnguarded = ping === undefined && fences.length === 0 && witness === undefined
-  const split =
-    personDecides || wishes.services === 'may have data'
-      ? ['split_policy wait', 'if the network fails, the services stay where they are']
-      : ['split_policy take', 'if the network fails, BOTH nodes run the services']
-  const lines = [
-    [`node ${nodes.join(' ')}`],
-    ...(witness ? [[`witness ${witness.name}`, 'votes on which node is dead']] : []),
+  return [
     [
       `keepalive ${write(keepaliveMs)}`,
       `a heartbeat ${keepaliveMs === 1_000 ? 'each second' : `every ${say(keepaliveMs)}`}`,
     ],
     [`warntime ${write(warntimeMs)}`, `silent for ${say(warntimeMs)}: a warning`],
     [`deadtime ${write(deadtimeMs)}`, `silent for ${say(deadtimeMs)}: the other node takes over`],
+  ]
+}
+
+export const waitingLine: Line = ['split_policy wait', 'if the network fails, the services stay where they are']
+
+/** Without those of a witness. */
+export const protectionLines = ({
+  nodes,
+  fences = [],
+  protection,
+}: Pick<Wishes, 'nodes' | 'fences' | 'protection'>): Line[] => [
+  ...(protection?.personDecides
+    ? [['unfenced_takeover no', 'a person decides on each take-over from a silent node'] as const]
+    : []),
+  ...(protection?.watchdog === undefined
+    ? []
+    : [[`watchdog ${protection.watchdog}`, 'resets a node that hangs'] as const]),
+  ...fences.map((device, at): Line => [`fence ${nodes[at]} ${device}`]),
+]
+
+export function haCfFor(wishes: ClusterWishes): string {
+  const { nodes, links, broadcasts = [], ping, fences = [], pace, autoFailback, failbackDelayMs } = wishes
+  // A node ignores the line with its own address. So each line names the interface of the node that sends to that address.
+  const ucast = (network: Wishes['links'][number]): string[][] =>
+    network.map((to, at) => [`ucast ${network[1 - at]!.device} ${to.address}`, `heartbeats to ${nodes[at]}`])
+  const { witness, personDecides } = wishes.protection ?? {}
+  const isUnguarded = ping === undefined && fences.length === 0 && witness === undefined
+  const split =
+    personDecides || wishes.services === 'may have data'
+      ? waitingLine
+      : ['split_policy take', 'if the network fails, BOTH nodes run the services']
+  const lines = [
+    [`node ${nodes.join(' ')}`],
+    ...(witness ? [[`witness ${witness.name}`, 'votes on which node is dead']] : []),
+    ...timeLines(pace),
     ['initdead 60', 'the same after a boot'],
     ...(wishes.hasNoData && ping !== undefined && !witness
       ? [['lone_start on', 'but sooner, if the ping node answers']]
@@ -96,14 +124,12 @@ export function haCfFor(wishes: ClusterWishes): string {
     ...broadcasts.map(device => [`bcast ${device}`, 'heartbeats to all hosts on this network']),
     ...(ping === undefined ? [] : [[`ping ${ping}`, 'shows a node whether it is cut off']]),
     ...(isUnguarded ? [split] : []),
-    ...(personDecides ? [['unfenced_takeover no', 'a person decides on each take-over from a silent node']] : []),
-    ...(watchdog === undefined ? [] : [[`watchdog ${watchdog}`, 'resets a node that hangs']]),
-    ...fences.map((device, at) => [`fence ${nodes[at]} ${device}`]),
+    ...protectionLines(wishes),
   ]
-  return lines.map(([line = '', why]) => (why === undefined ? `${line}\n` : `${line.padEnd(27)} # ${why}\n`)).join('')
+  return textOfLines(lines)
 }
 
-function agentsIni({ check, compare }: Wishes): string | undefined {
+export function agentsIni({ check, compare }: Pick<Wishes, 'check' | 'compare'>): string | undefined {
   const sections = new Map(check && [[check.resource, checkLines(check)]])
   if (compare)
     sections.set(compare.resource, [...(sections.get(compare.resource) ?? []), `compare = ${compare.paths.join(' ')}`])

@@ -29,7 +29,10 @@ import { isTrue, patient, printedLines, runSteps, type Step } from './steps.ts'
 import { accountsOf, joinSurveys, type Survey } from './survey.ts'
 import { fileClient, type Writer } from './writers.ts'
 
-export const toProve = (hosts: SetupRecord['hosts']): string => `tandem setup ${shellWord(hosts[0]!.target)} --prove`
+export const toProve = ({ hosts, addition, outline }: Pick<SetupRecord, 'hosts' | 'outline' | 'addition'>): string =>
+  addition
+    ? `tandem add --name ${shellWord(outline.group)} --prove`
+    : `tandem setup ${shellWord(hosts[0]!.target)} --prove`
 
 const groupIn = (status: Status | undefined, name: string) => status?.groups.find(group => group.name === name)
 
@@ -40,12 +43,14 @@ export async function holderOf(here: Remote, group: string): Promise<string | un
 }
 
 /** For a pair that exists: the outline of the group with that name, or of its first with a disk or a database. */
-export async function outlineOf(here: Machine, name: string | undefined): Promise<Outline> {
+export async function outlineOf(here: Machine, name: string | undefined, needsData = true): Promise<Outline> {
   const { configDir } = usualFolders
   const { settings } = readPresent(configDir, undefined)
   if (settings === undefined) throw failure`the files in ${configDir} have errors\nTo see them, type: tandem check`
   const group = settings.groups.find(
-    one => (name ?? one.name) === one.name && one.resources.some(resource => mountOf(resource) || isDatabase(resource)),
+    one =>
+      (name ?? one.name) === one.name &&
+      (!needsData || one.resources.some(resource => mountOf(resource) || isDatabase(resource))),
   )
   const [address] = group ? serviceAddresses(group) : []
   if (group === undefined || address === undefined)
@@ -84,7 +89,7 @@ async function checkPorts(from: Remote, address: string, survey: Survey): Promis
       throw failure`${from.name} does not reach TCP port ${port} of ${address}; the service listens on another address, or a firewall is in the way`
 }
 
-async function move(here: Remote, group: string, to: string): Promise<void> {
+export async function move(here: Remote, group: string, to: string): Promise<void> {
   const moved = await here.run(['tandem', 'move', group, '--to', to], patient)
   // The command gives up before a slow start has ended.
   await untilStatus(here, status => {
@@ -96,7 +101,11 @@ async function move(here: Remote, group: string, to: string): Promise<void> {
 }
 
 /** Whatever has failed, the service must run here again. Returns a sentence on where it runs. */
-async function bringBack([here]: Pair, { group, database }: Outline, terminal: Terminal): Promise<string> {
+export async function bringBack(
+  [here]: Pair,
+  { group, database }: Pick<Outline, 'group' | 'database'>,
+  terminal: Terminal,
+): Promise<string> {
   const { remote, name } = here
   terminal.out(`${name}: bring ${group} back\n`)
   let failed: Failure | undefined
@@ -124,17 +133,17 @@ export interface TestMove {
 /** Before the moves, so that `tandem status` goes on saying "not tried" after a failure. */
 async function tryHandlers(
   pair: Pair,
-  { outline, hosts }: SetupRecord,
+  record: SetupRecord,
   { terminal, interrupt }: Pick<GuardedRun, 'terminal' | 'interrupt'>,
 ): Promise<void> {
   const { drbd = [] } = await statusOn(pair[0].remote)
-  const resources = drbd.flatMap(({ group, resource }) => (group === outline.group ? resource : []))
+  const resources = drbd.flatMap(({ group, resource }) => (group === record.outline.group ? resource : []))
   const warn = (text: string): void => terminal.out(`  warning: ${text}\n`)
   const steps = await allInOrder(pair.map(machine => handlerTrialSteps(machine, resources, warn)))
   await runSteps(steps.flat(), terminal, interrupt).catch(
     reworded(
       why =>
-        `${why}\nThe service was not moved. Do not count on the pair yet; to try it again, type: ${toProve(hosts)}`,
+        `${why}\nThe service was not moved. Do not count on the pair yet; to try it again, type: ${toProve(record)}`,
     ),
   )
 }
@@ -175,12 +184,12 @@ export async function runTrial(
     failed.message,
     ...(interrupt.aborted ? [] : await lastWords(there, [since, all, accountsOf(survey).join(' '), ...survey.logs])),
     await bringBack(pair, outline, terminal),
-    `Do not count on ${there.name} yet. ${interrupt.aborted ? 'To try it' : 'Correct the cause; to try it again'}, type: ${toProve(record.hosts)}`,
+    `Do not count on ${there.name} yet. ${interrupt.aborted ? 'To try it' : 'Correct the cause; to try it again'}, type: ${toProve(record)}`,
   ]
   throw new Failure(lines.join('\n'))
 }
 
-async function lastWords({ remote, name }: Machine, args: readonly string[]): Promise<string[]> {
+export async function lastWords({ remote, name }: Machine, args: readonly string[]): Promise<string[]> {
   const words = await attempt(printedLines(remote, shell('last-words'), args))
   if (words instanceof Failure) return [`The logs on ${name} cannot be read: ${words.message}`]
   return words.length === 0

@@ -20,6 +20,8 @@ export interface Disk {
   readonly units: readonly string[]
   /** Each folder that is or becomes a link, with its name on the disk. */
   readonly links: readonly (readonly [string, string])[]
+  /** The disk has other folders and units too, whose lines stay. */
+  readonly hasMore?: boolean
 }
 
 async function linesFor({ remote }: Machine, { mount, units, links }: Disk): Promise<string[]> {
@@ -44,7 +46,7 @@ export async function updateSteps(pair: Pair, disks: readonly Disk[]): Promise<S
   for (const { remote } of pair.toReversed()) {
     const [hookNow, listNow] = await readTexts(remote, [hook.path, listPath])
     const others = (listNow?.match(/.+/g) ?? []).filter(
-      line => !disks.some(({ mount }) => line.startsWith(`${mount} `)),
+      line => !disks.some(({ mount, hasMore }) => !hasMore && line.startsWith(`${mount} `)),
     )
     const text = [...new Set([...others, ...lines])].sort().join('\n').concat('\n')
     const before = new Map([

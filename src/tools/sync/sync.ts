@@ -11,6 +11,7 @@ import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
 import { type Terminal, wrap } from '../../system/terminal.ts'
 import { isServing } from '../../views/groupStates.ts'
+import { isPatching } from '../../views/verdict.ts'
 import { notConfirmed } from '../change/member.ts'
 import type { ChangeFlags, ChangeSession } from '../change/session.ts'
 import { askRecipes, planUpdate, surveyGroup, type Update } from '../replace/application.ts'
@@ -73,7 +74,7 @@ async function plan(groups: readonly Group[], flags: SyncFlags, session: ChangeS
     const surveyed = await surveyGroup(source, session.settings, group, await askRecipes(source, group))
     for (const { path } of surveyed.application.folders.filter(one => !one.isDeployed && !group.noData))
       warn(
-        `the services of ${group.name} can write to ${path}, which nothing replicates. Move it to a disk of the group, or write keep::${path} into its line`,
+        `the services of ${group.name} can write to ${path}, which nothing replicates. Type "tandem add" with --mount ${path} for a disk, or with --keep ${path}`,
       )
     for (const node of group.homes.filter(home => home !== holder)) {
       const pair = [source, await meet(node)] as const
@@ -125,6 +126,8 @@ export async function sync(names: readonly string[], flags: SyncFlags, session: 
     if (!warnings.has(text)) terminal.out(`${wrap(`warning: ${text}`, 96).join('\n  ')}\n`)
     warnings.add(text)
   }
+  if (isPatching((await askStatus(thisHost()))?.causes))
+    throw failure`a round of "tandem patch" is not finished, and a sync would undo its updates; to see what to do, type: tandem status`
   if (!flags.dryRun) await claimHost(thisHost())
   const deliveries = await plan(groups, flags, session, warn)
   terminal.out(deliveries.map(render).join(''))

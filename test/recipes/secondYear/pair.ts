@@ -18,7 +18,7 @@ const hostOf = (name: string) => ({ alpha: 'n1', beta: 'n2' })[name] as GuestNam
 const agreeing = (command: string): string =>
   command
     .replace(/\bapt (?=\w)/g, 'DEBIAN_FRONTEND=noninteractive apt -y -o Dpkg::Options::=--force-confold ')
-    .replace(/^tandem (push|node replace).*/, '$& --yes')
+    .replace(/^tandem (push|add|node replace).*/, '$& --yes')
     .replace(/\bssh (?=\w+ true$)/, 'ssh -o StrictHostKeyChecking=accept-new ')
 
 /** For "the same on the other node". */

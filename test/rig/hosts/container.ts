@@ -43,7 +43,7 @@ export async function openContainerHosts(deb: string, cached: readonly string[])
   })
   return {
     ...{ alpha: host('alpha'), beta: host('beta'), gamma: host('gamma') },
-    ...{ disk: site.disk, deb: site.deb, close: site.close },
+    ...{ disk: site.disk, deb: site.deb, share: containers.share, common: '/stand-in', close: site.close },
     inNetworkOf: ({ name }, words) => inNetwork(containers.places[guestOf(name)], [...words]),
   }
 }

@@ -67,7 +67,9 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'mariadb-first-rows.sh': asServer,
   'mend-checks.sh': [/grep -Im1/, "in resource.d, which tandemd uses only if it is root's alone"],
   'note-originals.sh': inWork,
+  'on-used-disk.sh': [/\$(staging|used_disk)\b/, 'in a mount point that only root can change, as the plan has seen'],
   'pack-settings.sh': inArchives,
+  'place-copies.sh': [/\$staging\b/, 'from a folder that only root can enter, into such a mount point'],
   'remove-resource.sh': [/^rm "\$file"$/, 'in /etc/drbd.d'],
   'renumber-account.sh': [/^ch(own -h|mod) .* -- "\$path"$/, 'a plain file, in a folder that root alone can change'],
   'search-settings.sh': [/^look\(\)/, 'in the copy of look_at_each'],
@@ -94,7 +96,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
 
 const isComment = (line: string): boolean => /^\s*(#|\/\/|\/?\*)/.test(line)
 
-const risky = ['bin/setup', 'src/tools/setup', 'src/tools/replace'].flatMap(folder =>
+const risky = ['bin/setup', 'src/tools/setup', 'src/tools/replace', 'src/tools/add'].flatMap(folder =>
   readdirSync(folder)
     .filter(name => name !== 'lib-trust.sh')
     .flatMap(name =>
