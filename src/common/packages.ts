@@ -116,3 +116,6 @@ export function serviceAdvice(installer: Installer, name: string): string | unde
   const rename = `, and write ${ours} in haresources: ${installer === 'dnf' ? 'RHEL' : 'Debian'} calls this service ${ours}`
   return `${command(installer, found)}${ours === undefined ? '' : rename}`
 }
+
+/** Whether a package has put this file into /etc/ha.d. */
+export const isPackagedScript = (name: string): boolean => /^resource\.d\/drbd(disk|upper)$/.test(name)

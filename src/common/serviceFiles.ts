@@ -70,6 +70,14 @@ export const packagesOf = (units: readonly string[], installer: Installer): (rea
   ...units.flatMap(unit => packageOfService(installer, unit) ?? []).map(name => [name, 0] as const),
 ]
 
+/** Their packages, with the count of numbers that name a major version. */
+export const databaseServers = [
+  { names: /^(mariadb|mysql(-community)?|percona-server)-server(-core)?$/i, series: 2 },
+  { names: /^postgresql(-server)?$/, series: 1 },
+] as const
+
+export const isServerOfOneVersion = (name: string): boolean => /^(postgresql|(mariadb|mysql)-server)-[\d.]+$/.test(name)
+
 /** The program that lists the packages which match the patterns after its words, for `versionsIn`. It fails if one has no match. */
 export const packageListing: Readonly<Record<Installer, readonly string[]>> = {
   apt: ['dpkg-query', '-W', '-f', `\${db:Status-Status} \${Package} \${Version}\\n`],

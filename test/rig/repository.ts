@@ -1,7 +1,7 @@
 /** A repository of apt with later versions of Debian's own packages. */
 import type { Hosts } from './host.ts'
 
-export async function openRepository({ alpha, beta, gamma, common }: Hosts) {
+export async function openRepository({ alpha, beta, gamma, common, deb }: Hosts) {
   const source = `deb [trusted=yes] file:${common}/repository ./`
   await gamma.run(`mkdir -p ${common}/repository; chmod 755 ${common}; : >${common}/repository/Packages`)
   for (const host of [alpha, beta, gamma]) await host.run(`echo '${source}' >/etc/apt/sources.list.d/test.list`)
@@ -11,7 +11,7 @@ export async function openRepository({ alpha, beta, gamma, common }: Hosts) {
    * @param version a program of sed for the line with its version.
    */
   return (name: string, atInstall = '', version = `s/$/+test${++count}/`) =>
-    gamma.run(`cd $(mktemp -d); file=$(ls /var/cache/apt/archives/${name}_*.deb); dpkg-deb -R $file files
+    gamma.run(`cd $(mktemp -d); file=${name === 'tandem' ? deb : `$(ls /var/cache/apt/archives/${name}_*.deb)`}; dpkg-deb -R $file files
 sed -i '/^Version:/${version}' files/DEBIAN/control
 [ -e files/DEBIAN/postinst ] || echo '#!/bin/sh' | install /dev/stdin files/DEBIAN/postinst
 sed -i '1r /dev/stdin' files/DEBIAN/postinst <<'END'\n${atInstall}\nEND

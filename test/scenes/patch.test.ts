@@ -41,6 +41,7 @@ describe('tandem patch', forScenes, () => {
     expect(await must(alpha, 'tandem sync --yes', 4)).toContain('would undo its updates')
 
     await publish('nginx', `rm -f ${broken}`)
+    await publish('tandem')
     for (const host of [alpha, beta, gamma]) await host.run(needsReboot)
     const boots = await Promise.all([alpha, beta, gamma].map(bootOf))
     const codes = new Set()
@@ -61,7 +62,8 @@ describe('tandem patch', forScenes, () => {
     expect(outages).toBeLessThanOrEqual(1)
     expect(codes).not.toContain('UNEQUAL')
     for (const [at, host] of [alpha, beta, gamma].entries()) expect(await bootOf(host), host.name).not.toBe(boots[at])
-    for (const host of [alpha, beta]) expect(await versionOn(host, 'nginx mariadb-server')).toMatch(/test.*test/s)
+    for (const host of [alpha, beta])
+      expect(await versionOn(host, 'nginx mariadb-server tandem')).toMatch(/test.*test.*test/s)
     expect(await must(alpha, 'tandem history')).toContain('has finished gamma, beta and alpha')
     await cluster.untilWell(beta)
     await cluster.expectWords()

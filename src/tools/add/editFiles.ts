@@ -1,8 +1,11 @@
 /** Edits the files of a running pair for `tandem add`. Comments and all other lines stay as they are. Does no I/O. */
+
+import { mountOf } from '../../agents/filesystem/line.ts'
 import { failure } from '../../common/failure.ts'
-import type { Group } from '../../common/types.ts'
+import type { Group, Resource } from '../../common/types.ts'
 import { type Word, wordsByLine } from '../../config/lines.ts'
 import { replaceWord, withoutLines } from '../change/editNodes.ts'
+import { databaseResource, isDatabase } from '../setup/database.ts'
 import { isService } from '../setup/services.ts'
 import { protectionLines, textOfLines, timeLines, type Wishes, waitingLine } from '../setup/texts.ts'
 import type { Pace } from '../setup/times.ts'
@@ -20,8 +23,8 @@ export interface NewWords {
 
 const ended = (text: string): string => text.replace(/[^\n]$/, '$&\n')
 
-const isDatabase = (word: string): boolean => word.startsWith('mysqlrole::')
-const isStorage = (word: string): boolean => /^(mysqlrole|drbddisk|Filesystem|keep)::/.test(word)
+const isStorage = (one: Resource): boolean =>
+  one.agent === 'keep' || mountOf(one) !== undefined || one.facts?.replicates === true || isDatabase(one)
 
 /** With data the address is last, so that no client meets a service without them. */
 export const inOrder = ({ storage, services, addresses }: NewWords): string[] =>
@@ -51,13 +54,13 @@ export function withWords(haresources: string, at: number, { name, resources }: 
   const written = rest.filter(word => !isOption(word))
   if (written.length !== resources.length || written.some(({ text }) => text.endsWith('\\')))
     throw failure`this command cannot edit the line of ${name} in haresources; write that group on one line, and type: tandem push`
-  const firstService = resources.findIndex(one => !one.address && isService(one.name) && !isStorage(one.name))
-  const hasOnlyAddresses = firstService < 0 && !resources.some(one => isStorage(one.name))
+  const firstService = resources.findIndex(one => !one.address && isService(one.name) && !isStorage(one))
+  const hasOnlyAddresses = firstService < 0 && !resources.some(isStorage)
   const hasNewService = words.services.some(isService)
   const placeOf = (word: string): number => {
     if (hasOnlyAddresses && words.storage.length > 0 && !words.addresses.includes(word) && isService(word)) return 0
-    if (isDatabase(word)) return 0
-    return isStorage(word) && !hasNewService && firstService >= 0 ? firstService : written.length
+    if (word === databaseResource) return 0
+    return words.storage.includes(word) && !hasNewService && firstService >= 0 ? firstService : written.length
   }
   // A group without name= has the name of its first resource.
   const least = rest.some(({ text }) => /^name=/i.test(text)) ? 0 : 1

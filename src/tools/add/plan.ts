@@ -9,7 +9,7 @@ import { askRecipes } from '../replace/application.ts'
 import type { SetupAnswers } from '../setup/answers.ts'
 import { planPins } from '../setup/boards.ts'
 import { ownMountFor } from '../setup/dataAnswers.ts'
-import { isDatabase } from '../setup/database.ts'
+import { databaseResource, isDatabase } from '../setup/database.ts'
 import { type DataPlan, planData } from '../setup/dataPlan.ts'
 import { mistakesIn } from '../setup/files.ts'
 import { isWithin } from '../setup/folders.ts'
@@ -102,8 +102,7 @@ async function planCaution(
 
 /** The services of the group must not write to a folder while it moves. */
 function pauseStep({ pair: [{ remote, name }], flags, units }: RunningPair): Step {
-  const group = shellWord(flags.name)
-  const stop = `tandem maintenance on ${group} --for 2h --reason 'tandem add'; for unit; do systemctl stop -- "$unit"; done`
+  const stop = `tandem maintenance on ${shellWord(flags.name)} --for 2h --reason add; for unit; do systemctl stop -- "$unit"; done`
   return {
     node: name,
     says: `begin a maintenance of ${flags.name}, and stop ${listed(units)}`,
@@ -247,6 +246,6 @@ export async function planAddition(
 }
 
 const sayRestart = ({ units }: RunningPair, { storage, services }: NewWords): string[] =>
-  units.length > 0 && storage.some(word => word.startsWith('mysqlrole::') || !services.some(isService))
+  units.length > 0 && storage.some(word => word === databaseResource || !services.some(isService))
     ? [`Tandem restarts ${listed(units)}, because the new data must be there first.`]
     : []

@@ -155,7 +155,7 @@ export async function meetPair(host: Machine, typed: SetupFlags, logins: Logins)
   const [here, there] = pair
   const [own, theirs] = await Promise.all(pair.map(({ remote }) => readTexts(remote, [`${configDir}/agents.ini`])))
   if (here.configuration !== there.configuration || own![0] !== theirs![0])
-    throw failure`the files in ${configDir} differ on ${there.name}, and this command writes the same on both nodes\nOn the node with the right files, type: tandem push${own![0] === theirs![0] ? '' : ' agents.ini'}`
+    throw failure`the files in ${configDir} differ on ${there.name}, and this command writes the same on both nodes\nOn the node with the right files, type: ${own![0] === theirs![0] ? 'tandem push' : 'tandem push agents.ini'}`
   if (here.version !== there.version)
     throw failure`${there.name} has another version of Tandem; first finish the upgrade, as with: tandem patch`
   const group = chooseGroup(settings, typed)

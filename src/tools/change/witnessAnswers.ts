@@ -8,6 +8,7 @@ import { relative } from 'node:path'
 import * as v from 'valibot'
 import { exit } from '../../common/exitCodes.ts'
 import { Failure } from '../../common/failure.ts'
+import { isPackagedScript } from '../../common/packages.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { alertProgramsIn, linesForWitness } from '../../config/witnessLines.ts'
 import { textOf } from '../../files/sharedFiles.ts'
@@ -77,8 +78,7 @@ const parsers: {
       ...rest,
       files: Object.fromEntries(needed.filter(has).map(name => [name, files[name]!])),
       needless: [...new Set(['agents.ini', 'haresources', ...more])].filter(
-        // The tools of DRBD bring these scripts.
-        name => has(name) && !needed.includes(name) && !/^resource\.d\/drbd(disk|upper)$/.test(name),
+        name => has(name) && !needed.includes(name) && !isPackagedScript(name),
       ),
       // The nodes know which change is unfinished, and how it goes on.
       change: undefined,

@@ -131,14 +131,15 @@ async function carryOut({ here, settings, terminal, round, save }: Site, { hosts
     terminal.out(`${settings.self} reboots now, and then finishes by itself. To see the result, type: tandem status\n`)
     return exit.done
   }
-  await saveTurn(remote, {
-    id: round.id,
-    leader: settings.self,
-    onlyReboots: false,
-    release: here.version,
-    stage: 'done',
-    hosts: [...hosts],
-  })
+  if (own?.id !== round.id)
+    await saveTurn(remote, {
+      id: round.id,
+      leader: settings.self,
+      onlyReboots: false,
+      release: here.version,
+      stage: 'done',
+      hosts: [...hosts],
+    })
   await script(remote, 'rm -f "$1"', [roundPath])
   terminal.out(`The round is finished: ${listed(hosts)} are up to date.\n`)
   return exit.done

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { span } from '../../common/duration.ts'
 import { allInOrder, attempt, Failure, failIf, failure } from '../../common/failure.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -211,7 +212,8 @@ export async function planRound(site: Site): Promise<RoundPlan> {
     const { name } = host.machine
     for (const group of host.hasTurn ? running.filter(one => places.get(one) === name) : []) {
       const to = homesOf(group).find(other => other !== name)
-      if (to === undefined) throw failure`${group.name} can run only on ${name}; first type: tandem stop ${group.name}`
+      if (to === undefined)
+        throw failure`${group.name} can run only on ${name}; first type: tandem stop ${shellWord(group.name)}`
       bring(group, to)
     }
     if (host.hasTurn) steps.push(turnStep(site, host, hosts))

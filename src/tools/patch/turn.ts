@@ -18,11 +18,10 @@ import { isServing } from '../../views/groupStates.ts'
 import { settingsHere } from '../add/runningPair.ts'
 import { groupIn } from '../replace/proof.ts'
 import { isDatabase } from '../setup/database.ts'
-import { replicatedDisksOf } from '../setup/diskSteps.ts'
-import { loadModule } from '../setup/drbdResource.ts'
+import { loadModuleFor } from '../setup/diskSteps.ts'
 import { inspect, type Machine } from '../setup/machine.ts'
 import { shell } from '../setup/shell.ts'
-import { askStatus, checkStep, isCopying, untilStatus } from '../setup/start.ts'
+import { askStatus, checkStep, hasWholeDisks, isCopying, untilStatus } from '../setup/start.ts'
 import { endless, patient, readTexts, script, writeFiles } from '../setup/steps.ts'
 import { pendingOn } from './updates.ts'
 
@@ -64,10 +63,10 @@ export async function beginTurn(remote: Remote, turn: Omit<Turn, 'version' | 'ti
 }
 
 /** All other hosts are there, and serve all groups from whole copies. */
-const canDoWithout = (host: string, { nodes, groups, drbd = [] }: Status): boolean =>
-  nodes.every(({ name, state, leaving }) => name === host || (state === 'up' && !leaving)) &&
-  groups.every(group => group.state === 'halted' || (isServing(group) && !group.on.includes(host))) &&
-  drbd.every(({ disk, peers }) => [disk, ...peers.map(peer => peer.disk)].includes('UpToDate'))
+const canDoWithout = (host: string, status: Status): boolean =>
+  status.nodes.every(({ name, state, leaving }) => name === host || (state === 'up' && !leaving)) &&
+  status.groups.every(group => group.state === 'halted' || (isServing(group) && !group.on.includes(host))) &&
+  hasWholeDisks(status)
 
 const bootNow = (): string => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
 
@@ -90,7 +89,7 @@ const checkMs = 60_000
 async function comeBack(here: Machine, { groups, self, witness }: Settings): Promise<void> {
   const { remote, name } = here
   const own = self === witness ? [] : groups.filter(({ homes }) => homes.includes(self))
-  if (replicatedDisksOf(own).length > 0) await loadModule(here)
+  await loadModuleFor(here, own)
   await untilStatus(remote, ({ nodes }) =>
     nodes.every(({ state }) => state !== 'dead' && state !== 'unseen') ? 'done' : 'not yet',
   )
@@ -128,7 +127,9 @@ async function work(here: Machine, turn: Turn, enter: (more: Partial<Turn>) => P
   await enter({})
   if (turn.stage === 'updating') return update(here, settings, turn).then(() => enter({ stage: 'updated' }))
   const isDue = turn.stage === 'updated' && (turn.onlyReboots || (await pendingOn(here, false)).needsReboot)
-  if (turn.stage === 'updated' && turn.release !== here.version)
+  // An earlier turn may have installed the new Tandem, and then failed.
+  const isOld = here.version !== '' && !here.version.startsWith((await askStatus(remote))?.version ?? '')
+  if (turn.stage === 'updated' && (isOld || turn.release !== here.version))
     await script(remote, 'tandem check >&2; systemctl restart tandemd; systemctl restart tandem-beat', [], patient)
   if (isDue || (turn.stage === 'rebooting' && turn.boot === bootNow())) {
     await untilStatus(remote, status => (canDoWithout(name, status) ? 'done' : 'not yet')).catch(

@@ -1,5 +1,6 @@
 /** What an update would bring to a host, and whether `tandem patch` may bring that. */
 import { reworded } from '../../common/failure.ts'
+import { databaseServers, isServerOfOneVersion } from '../../common/serviceFiles.ts'
 import type { Machine } from '../setup/machine.ts'
 import { shell } from '../setup/shell.ts'
 import { patient, printedLines, rowsOf, type WhyNot } from '../setup/steps.ts'
@@ -34,8 +35,7 @@ const majors = [
     of: 'the distribution',
   },
   { names: /^(libc6|glibc)$/, series: 2, of: 'the distribution' },
-  { names: /^(mariadb|mysql(-community)?|percona-server)-server(-core)?$/i, series: 2, of: 'a database' },
-  { names: /^postgresql(-server)?$/, series: 1, of: 'a database' },
+  ...databaseServers.map(one => ({ ...one, of: 'a database' })),
 ]
 
 const seriesOf = (version: string, count: number): string | undefined =>
@@ -47,8 +47,7 @@ export function whyMajor(host: string, updates: readonly Update[]): WhyNot {
     const major = majors.find(
       ({ names, series }) => from !== '' && names.test(name) && seriesOf(from, series) !== seriesOf(to, series),
     )
-    const of =
-      major?.of ?? (from === '' && /^(postgresql|(mariadb|mysql)-server)-[\d.]+$/.test(name) ? 'a database' : undefined)
+    const of = major?.of ?? (from === '' && isServerOfOneVersion(name) ? 'a database' : undefined)
     if (of !== undefined)
       return `${host} would get a major version of ${of}: ${name} ${from && `${from} to `}${to}\nThat is a job of its own; read "The second year" in the manual (docs/tasks/second-year.md). To patch without it, hold that package back.`
   }

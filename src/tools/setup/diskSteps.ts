@@ -10,7 +10,7 @@ import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { type Disk, inspectDisk, saySignatures } from './disks.ts'
-import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
+import { type DrbdResource, deviceOf, fileOf, loadModule, resourceText } from './drbdResource.ts'
 import { type DataFolders, nameOnDisk } from './folders.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
@@ -286,3 +286,7 @@ export const replicatedDisksOf = (groups: readonly Group[]): string[] =>
   groups
     .flatMap(({ resources }) => resources)
     .flatMap(({ facts, args }) => (facts?.replicates ? (args.length === 0 ? 'all' : args) : []))
+
+/** A new kernel may lack the module. */
+export const loadModuleFor = async (machine: Machine, groups: readonly Group[]): Promise<void> =>
+  replicatedDisksOf(groups).length === 0 ? undefined : loadModule(machine)

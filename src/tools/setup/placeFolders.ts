@@ -2,6 +2,7 @@
 import { failIf, failure } from '../../common/failure.ts'
 import { comparedIn, isOfHost } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
+import { accountsOn, isPerson } from './accounts.ts'
 import type { AnswerFlags, SetupAnswers } from './answers.ts'
 import { type Application, surveyApplication } from './application.ts'
 import { serverUnit } from './database.ts'
@@ -113,9 +114,14 @@ export async function placeFolders(
 }
 
 /** On the disk, keys for ssh would be missing on the waiting node. On one host, the files would be missing after a take-over. */
-async function whyLogin({ remote }: Machine, folders: readonly string[]): Promise<WhyNot> {
-  const find = `for path; do if [ -e "$path/.ssh" ] && getent passwd | awk -F: '$3 >= 1000 { print $6 }' | grep -qxF -- "$path"; then echo "$path"; fi; done`
-  const homes = await printedLines(remote, find, folders)
+async function whyLogin(here: Machine, folders: readonly string[]): Promise<WhyNot> {
+  const people = (await accountsOn(here)).filter(isPerson).map(({ home }) => home)
+  const withKeys = 'for path; do [ ! -e "$path/.ssh" ] || echo "$path"; done'
+  const homes = await printedLines(
+    here.remote,
+    withKeys,
+    folders.filter(path => people.includes(path)),
+  )
   if (homes.length === 0) return undefined
   return `the service can write to ${listed(homes)}, where a user also has keys for ssh
 Add one of these options for each such home:

@@ -161,6 +161,10 @@ export function forAWhile([here]: Pair, is: (status: Status) => boolean, limitMs
 /** A node that returns may need long for its resync. */
 export const isCopying = ({ drbd = [] }: Status): boolean => drbd.some(({ resync }) => resync !== undefined)
 
+/** Each replicated disk has a whole copy on another node. */
+export const hasWholeDisks = ({ drbd = [] }: Status): boolean =>
+  drbd.every(({ peers }) => peers.some(({ disk }) => disk === 'UpToDate'))
+
 export const waitStep = (remote: Remote, group: string): Step => ({
   node: remote.name,
   says: `wait until ${group} runs, and the other node can take it over`,

@@ -5,7 +5,13 @@ const none = { storage: [], services: [], addresses: [], hasNoData: false }
 const disk = ['drbddisk::r1', 'Filesystem::/dev/drbd1::/srv/more::ext4']
 const groupOf = words => ({
   name: 'main',
-  resources: words.split(' ').map(name => ({ name, address: /^\d/.test(name) })),
+  resources: words.split(' ').map(name => ({
+    name,
+    address: /^\d/.test(name),
+    agent: name.split('::')[0],
+    args: [],
+    facts: { replicates: name.startsWith('drbd') },
+  })),
 })
 
 describe('the line of a group', () => {
