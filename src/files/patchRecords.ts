@@ -15,6 +15,8 @@ export const Round = v.object({
   id: v.string(),
   /** In the order of their turns. */
   hosts: v.array(v.string()),
+  /** `--reboot`: no updates. */
+  onlyReboots: v.boolean(),
   /** Of the command. */
   pid: v.number(),
   /** The group that is being moved, and what its clients got before. */

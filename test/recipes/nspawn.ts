@@ -40,7 +40,8 @@ shift 6
 mkdir "$cgroup"; echo $$ >"$cgroup/cgroup.procs"
 mount -t tmpfs tmpfs /run
 cd "$dir/$name"
-mount -t overlay overlay -o "lowerdir=$tree,upperdir=upper,workdir=work" root
+# xino: folders keep their inode numbers across a boot, as on a real disk.
+mount -t overlay overlay -o "lowerdir=$tree,upperdir=upper,workdir=work,xino=on" root
 echo "$hostname" >root/etc/hostname
 grep -qsw "$hostname" root/etc/hosts || echo "127.0.1.1 $hostname" >>root/etc/hosts
 exec systemd-nspawn --quiet --boot --directory=root --machine="$hostname" --register=no --keep-unit --link-journal=no --resolv-conf=off \\

@@ -16,7 +16,7 @@ const manual = 'docs/tasks/add.md'
 const second = '10.77.0.101'
 
 describe('tandem add', forScenes, () => {
-  test('a WordPress pair gets Redis, Samba with a second address, a folder and a further group, and loses Redis again', async () => {
+  test('a WordPress pair gets Redis, Samba with a second address, a folder and a further group', async () => {
     const cluster = await openCluster(await openHosts(), services.wordpress)
     const { alpha, beta, gamma, must } = cluster
     const visit = () => gamma.run(`server=${address}; ${curl} https://blog.test/ | grep -q 'Hello world'`)
@@ -43,16 +43,20 @@ describe('tandem add', forScenes, () => {
     await alpha.crash()
     for (const client of clients) await client.expectWords()
     expect(await beta.run('cat /srv/archive/file; systemctl is-active clock')).toBe('old\nactive')
+  })
 
-    await alpha.boot()
-    await cluster.untilWell(beta)
-    await must(beta, 'tandem move main --to alpha')
-    await cluster.untilWell(alpha)
-    expect(await cluster.outagesDuring(() => cluster.follow(manual, 'Take a service out'), visit)).toBeLessThanOrEqual(
-      1,
-    )
+  test('a service is taken out again, with its data', async () => {
+    const cluster = await openCluster(await openHosts(), services.samba)
+    const { alpha, beta, must } = cluster
+    await must(alpha, cluster.setupLine)
+    const redis = await cluster.install(services.redis)
+    expect(await must(alpha, 'tandem add --service ssh --yes', 4)).toContain('needs its own ssh')
+    await must(alpha, 'tandem add --service redis-server --yes --no-prove')
+    await redis.write()
+    expect(await cluster.outagesDuring(() => cluster.follow(manual, 'Take a service out'))).toBe(0)
     await must(alpha, 'tandem move main --to beta')
     await redis.expectWords('10.77.0.1')
+    await cluster.expectWords()
     await cluster.untilWell(beta)
   })
 

@@ -17,6 +17,8 @@ export interface NewWords {
   /** With their checks. */
   readonly services: readonly string[]
   readonly addresses: readonly string[]
+  /** The new services have some, also if no word of storage comes with them. */
+  readonly hasData: boolean
   /** The word `data=none`, afterwards. */
   readonly hasNoData: boolean
 }
@@ -27,8 +29,8 @@ const isStorage = (one: Resource): boolean =>
   one.agent === 'keep' || mountOf(one) !== undefined || one.facts?.replicates === true || isDatabase(one)
 
 /** With data the address is last, so that no client meets a service without them. */
-export const inOrder = ({ storage, services, addresses }: NewWords): string[] =>
-  storage.length > 0 ? [...storage, ...services, ...addresses] : [...addresses, ...services]
+export const inOrder = ({ storage, services, addresses, hasData }: NewWords): string[] =>
+  hasData || storage.length > 0 ? [...storage, ...services, ...addresses] : [...addresses, ...services]
 
 export const withGroup = (haresources: string, home: string, name: string, words: NewWords): string =>
   `${ended(haresources)}${[home, `name=${name}`, ...(words.hasNoData ? ['data=none'] : []), ...inOrder(words)].join(' ')}\n`

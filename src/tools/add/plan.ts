@@ -149,6 +149,7 @@ function newWords({ group, flags }: RunningPair, answers: PlacedAnswers, data: D
     storage: [...(data?.storage.resources ?? []), ...kept!],
     services: [...others!, ...(hasCheck ? [check.resource] : [])],
     addresses: flags.address === undefined ? [] : [address.word],
+    hasData: data !== undefined || kept!.length > 0,
     hasNoData: isStateless ? group?.noData === true : hasNoData,
   }
 }
@@ -230,7 +231,7 @@ export async function planAddition(
     stopped: [...(isPaused ? [pauseStep(running)] : []), ...usual.handOver[0]!, ...(data?.stopped ?? [])],
     certificates: caution.certificates,
     aboutTimes: caution.aboutTimes,
-    about: [...(data?.about ?? []), ...sayRestart(running, words)],
+    about: [...(data?.about ?? sayWithoutData(there.name, answers, tools)), ...sayRestart(running, words)],
     aboutFolders: aboutFolders(answers, data),
     second,
     onlyHere: await findOnlyHere(pair, answers.application, second.covered),
@@ -244,6 +245,19 @@ export async function planAddition(
     mayUndo: data?.mayUndo,
   }
 }
+
+const sayWithoutData = (
+  other: string,
+  { services: { units }, group }: SetupAnswers,
+  { trial }: PlanTools,
+): string[] => [
+  ...(units.length === 0
+    ? []
+    : [`Clients cannot use ${listed(units)} until both nodes have read the new files, usually for half a minute.`]),
+  ...(trial === 'none'
+    ? []
+    : [`At the end, ${group} moves to ${other} and back, so its clients are interrupted twice.`]),
+]
 
 const sayRestart = ({ units }: RunningPair, { storage, services }: NewWords): string[] =>
   units.length > 0 && storage.some(word => word === databaseResource || !services.some(isService))

@@ -67,6 +67,9 @@ function chooseGroup({ groups }: Settings, { name, address }: SetupFlags): Group
     throw failure`the pair has the groups ${listed(names)}; add --name with one of them, or with the name of a new group`
   const group = groups.find(one => one.name === name)
   const meant = closestWord(name, names)
+  const alike = group ? undefined : names.find(one => one.toLowerCase() === name.toLowerCase())
+  if (alike !== undefined)
+    throw failure`there is no group "${name}"; did you mean ${alike}? A new group needs another name`
   if (group === undefined && address === undefined)
     throw failure`there is no group "${name}"; ${meant ? `did you mean ${meant}? For` : 'for'} a new group, add --address ADDRESS`
   return group
@@ -167,6 +170,8 @@ export async function meetPair(host: Machine, typed: SetupFlags, logins: Logins)
       [...unitsOf([one]), ...one.resources.map(({ name }) => name)].includes(word),
     )
     if (taken !== undefined) throw failure`${taken} belongs to the group ${one.name} already`
+    if (serviceAddresses(one).some(({ address }) => address === flags.address?.split('/')[0]))
+      throw failure`the group ${one.name} has the address ${flags.address} already; name an unused one`
     if (flags.database && one.resources.some(isDatabase)) throw failure`the group ${one.name} has the database already`
   }
   if (addsSomething(flags) || flags.prove) {

@@ -83,14 +83,24 @@ async function begin(flags: PatchFlags, terminal: Terminal, logins: Logins, outc
   failIf(await whyUnsettled(here.remote, () => true))
   const status = await statusOn(here.remote)
   if (open === undefined) failIf(whyNotHere(settings, status) ?? (await whyUnsettled(here.remote, canBegin)))
-  const round: Round = { version: 1, id: randomUUID(), hosts: [], ...open, pid: process.pid, why: undefined }
+  const round: Round = {
+    version: 1,
+    id: randomUUID(),
+    hosts: [],
+    onlyReboots: flags.reboot === true,
+    ...open,
+    pid: process.pid,
+    why: undefined,
+  }
   const save = (more: Partial<Round>): Promise<void> =>
     writeFiles(here.remote, [{ path: roundPath, text: jsonText(Object.assign(round, more)), mode: '644' }])
   const site: Site = {
     ...{ here, settings, status, logins, terminal, round, save, warn: warnOn(terminal, outcome) },
-    ...{ onlyReboots: flags.reboot === true, bootMs: flags.bootTime ?? 900_000 },
+    ...{ onlyReboots: round.onlyReboots, bootMs: flags.bootTime ?? 900_000 },
   }
-  terminal.out(`${open ? 'An earlier round is not finished. ' : ''}Asking ${listed(settings.nodes)} ...\n`)
+  terminal.out(
+    `${open ? `An earlier round of ${open.onlyReboots ? 'reboots' : 'updates'} goes on. ` : ''}Asking ${listed(settings.nodes)} ...\n`,
+  )
   const plan = await planRound(site)
   outcome.steps = plan.steps
   if (plan.steps.length === 0 && open === undefined) {
@@ -141,7 +151,7 @@ async function carryOut({ here, settings, terminal, round, save }: Site, { hosts
       hosts: [...hosts],
     })
   await script(remote, 'rm -f "$1"', [roundPath])
-  terminal.out(`The round is finished: ${listed(hosts)} are up to date.\n`)
+  terminal.out(`The round is finished: ${listed(hosts)} ${round.onlyReboots ? 'have rebooted' : 'are up to date'}.\n`)
   return exit.done
 }
 
@@ -166,7 +176,7 @@ async function abandon(
   terminal.out(
     outcome.changed
       ? 'The round is given up. To see what is left to do, type: tandem status\n'
-      : 'Nothing was changed.\n',
+      : `${flags.dryRun ? 'Nothing was changed, because of --dry-run' : 'No round has stopped, so nothing was changed'}.\n`,
   )
   return exit.done
 }

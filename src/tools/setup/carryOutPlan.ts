@@ -136,9 +136,9 @@ export const startSteps = (pair: Pair, outline: Outline): Step[] => [
   serveStep(pair, outline),
 ]
 
-const onDiskStep = ([here, there]: Pair, mount: string): Step => ({
+const onDiskStep = ([here, there]: Pair, mount: string, isNew: boolean): Step => ({
   node: here.name,
-  says: `see that all programs in ${mount} use the new disk`,
+  says: `see that all programs in ${mount} use the ${isNew ? 'new ' : ''}disk`,
   async run() {
     await script(here.remote, shell('no-users-below'), [mount], patient)
     for (const { remote } of [here, there]) await endGuard(remote)
@@ -163,7 +163,7 @@ const readBackStep = ([here]: Pair, { units, group, address }: Outline, mount: s
 const canBeAsked = ({ units }: Outline): boolean => recipesOf(units).some(({ ownData }) => ownData !== undefined)
 
 export const lastSteps = (pair: Pair, outline: Outline, bar: ProgressBar): Step[] => [
-  ...(outline.disk ? [onDiskStep(pair, outline.disk.mount)] : []),
+  ...(outline.disk ? [onDiskStep(pair, outline.disk.mount, outline.disk.copies === undefined)] : []),
   ...(outline.disk && canBeAsked(outline) ? [readBackStep(pair, outline, outline.disk.mount)] : []),
   ...(outline.hasSwitches ? pair.map(({ remote }) => fenceTestStep(remote)) : []),
   ...firstSyncSteps(pair, outline, bar),

@@ -124,7 +124,7 @@ export const addRunOptions = (command: Command): Command =>
   command
     .option('--verbose', 'show all files and steps of a long plan')
     .option('--undo', 'only undo a call that was broken off')
-    .option('--dry-run', 'check both machines and show what would be done, but change nothing', false)
+    .option('-n, --dry-run', 'check both machines and show what would be done, but change nothing', false)
     .option('--json', 'print the result as JSON, and all other text on stderr')
     .optionsGroup('Package and login:')
 

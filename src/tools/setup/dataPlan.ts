@@ -281,15 +281,16 @@ export async function planData(
       ),
       ...(database?.about ?? []),
       `Clients cannot use ${stopped} for about ${roughly(restartMs + (disk?.copyMs ?? 0))}, plus the time that a restart usually takes. The long copies run before and after that pause.`,
-      sayTrial(there.name, tools.trial, restartMs),
+      sayTrial(there.name, tools, restartMs),
     ],
   }
 }
 
 const roughly = (ms: number): string => span(Math.ceil(ms / 5_000) * 5)
 
-function sayTrial(other: string, trial: DataTools['trial'], restartMs: number): string {
-  if (trial === 'none') return `The service is not tried on ${other}, because of --yes without --prove.`
+function sayTrial(other: string, { trial, running }: Pick<DataTools, 'trial' | 'running'>, restartMs: number): string {
+  if (trial === 'none')
+    return `The service is not tried on ${other}${running ? '' : ', because of --yes without --prove'}.`
   return `At the end${trial === 'offered' ? ', unless you decline it' : ''}, the service is tried: it moves to ${other} and back, while a test client writes. That takes about ${roughly(2 * restartMs + 10_000)}, and clients lose the service twice, each time for as long as a restart takes.`
 }
 
@@ -441,11 +442,11 @@ async function planFolders({ pair, answers, tools }: Site, wanted: WantedDisk, a
     (further.length > 0 && paths.folders.some(({ path }) => path === first))
   const mount = wanted.used ?? (hasLinks && isTaken ? freeMountFor(here, answers) : first)
   const isUsed = wanted.used !== undefined
-  const isCopied = [first, ...further, ...usual, ...reported].some(
+  const copied = outermost([first, ...further, ...usual, ...reported]).filter(
     path => !isWithin(path, mount) && paths.folders.some(one => one.path === path),
   )
-  if (isUsed && isCopied && !(await isTrue(here.remote, withTrust('roots_alone "$1/"'), [mount])))
-    throw failure`another account than root can change ${mount}, and could replace what is put there; name a new disk with --disk DEVICE`
+  if (isUsed && copied.length > 0 && !(await isTrue(here.remote, withTrust('roots_alone "$1/"'), [mount])))
+    throw failure`${listed(copied)} cannot go to the disk of ${answers.group}: that is mounted on ${mount}, where the account of a service could replace it\nName another, empty disk with --disk DEVICE. Or, if a crash may lose the last seconds, add: --keep ${copied[0]}`
   const found = await findFolders(
     pair,
     mount,

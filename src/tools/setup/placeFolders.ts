@@ -73,6 +73,8 @@ export async function placeFolders(
 
   const asked = (flags.keep ?? []).map(withoutSlash)
   const noKey = asked.length + application.folders.length === 0 ? undefined : await whyNoKey(pair)
+  const [missing] = asked.length === 0 ? [] : await missingOn(here, asked)
+  if (missing !== undefined) throw failure`--keep ${missing}: ${here.name} has no such folder`
   for (const path of asked) {
     const why = noKey ?? (await whyNotKept(pair, path))
     if (why !== undefined) throw failure`--keep ${path}: ${why}`

@@ -135,11 +135,13 @@ export async function makePlan(pair: Pair, answers: PlacedAnswers, flags: PlanFl
   }
 }
 
-export const aboutFolders = ({ kept }: PlacedAnswers, data: DataPlan | undefined): string[] => [
+export const aboutFolders = ({ kept, application }: PlacedAnswers, data: DataPlan | undefined): string[] => [
   ...(data?.aboutDisk ?? []),
   ...(kept.length === 0
     ? []
-    : [`Each change of ${listed(kept)} follows by itself. ${aboutKey} To compare instead, add --deploy-to-both.`]),
+    : [
+        `Each change of ${listed(kept)} follows by itself. ${aboutKey}${application.folders.some(one => one.isDeployed && kept.includes(one.path)) ? ' To compare instead, add --deploy-to-both.' : ''}`,
+      ]),
 ]
 
 export async function planWithoutData(pair: Pair, answers: PlacedAnswers, tools: PlanTools): Promise<SecondNode> {

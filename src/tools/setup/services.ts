@@ -68,10 +68,15 @@ export function unitOfWord(word: string, { units, scripts }: Installed, { instal
   return unit?.replace(/\.service$/, '')
 }
 
+/** Without these, nobody would reach the waiting node. */
+const ofEachHost = /^(sshd?|tandem(d|-beat|-lease)|dbus|networking|NetworkManager|systemd-(networkd|journald|udevd))$/
+
 /** Reads the names of services, or `none`. Throws if this host lacks one and its package is unknown. */
 export function readServices(text: string, pair: Pair, installed: readonly Installed[]): Services {
   const words = text.split(/[\s,]+/).filter(word => word !== '' && word !== 'none')
   const units = words.flatMap(word => unitOfWord(word, installed[0]!, pair[0]) ?? [])
+  const own = units.find(unit => ofEachHost.test(unit))
+  if (own !== undefined) throw failure`each node needs its own ${own} all the time, so that is no service of a group`
   const lacking = installed.map(has => units.filter(unit => !has.units.has(unit.replace(/@.*/, '@'))))
   const packages = lacking.map((some, at) => some.flatMap(unit => packageOfService(pair[at]!.installer, unit) ?? []))
   // The other machine gets any unit of this host, by the survey.
