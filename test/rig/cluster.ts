@@ -101,7 +101,7 @@ export async function openCluster(hosts: Hosts, service: Service, deb = hosts.de
       async function type(name: string, command: string) {
         const agreeing = command
           .replace(/^apt /, 'DEBIAN_FRONTEND=noninteractive apt -y ')
-          .replace(/^tandem (setup|sync|add|patch|push)(?!.*--dry-run).*/, '$& --yes')
+          .replace(/\btandem (setup|sync|add|patch|push)(?!.*--dry-run).*/, '$& --yes')
         const { code = null, output } = await hosts[name as 'alpha'].type(agreeing)
         if (process.env['TANDEM_SHOW']) report(`${name}# ${agreeing}\n${output}`)
         return { code, output }

@@ -54,6 +54,7 @@ describe('tandem add', forScenes, () => {
     await must(alpha, 'tandem add --service redis-server --yes --no-prove')
     await redis.write()
     expect(await cluster.outagesDuring(() => cluster.follow(manual, 'Take a service out'))).toBe(0)
+    expect(await alpha.run('cat /var/lib/misc/tandem-stand-ins')).not.toContain('redis')
     await must(alpha, 'tandem move main --to beta')
     await redis.expectWords('10.77.0.1')
     await cluster.expectWords()
