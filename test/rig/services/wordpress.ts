@@ -59,5 +59,6 @@ ${curl} -d 'weblog_title=Blog&user_name=anna&admin_password=${password}&admin_pa
 echo $word | get -o /dev/null -H "X-WP-Nonce: $nonce" -H 'Content-Type: text/plain' -H "Content-Disposition: attachment; filename=$word.txt" \\
   --data-binary @- 'https://blog.test/?rest_route=/wp/v2/media'`,
   read: `${logIn}; get https://blog.test/ | grep -q 'Hello world'
-for url in $(get -H "X-WP-Nonce: $nonce" 'https://blog.test/?rest_route=/wp/v2/media&context=edit&_fields=source_url' | tr -d '\\\\' | grep -o 'https:[^"]*'); do get $url; done`,
+list() { get -H "X-WP-Nonce: $nonce" "https://blog.test/?rest_route=/wp/v2/media&context=edit&_fields=source_url&per_page=100&page=$1" 2>/dev/null; }
+for url in $(page=1; while list $page; do page=$((page + 1)); done | tr -d '\\\\' | grep -o 'https:[^"]*'); do get $url; done`,
 }
