@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { execa } from 'execa'
 import { diskFolder } from '../../scripts/debSystem.mjs'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
-import { rootOf } from '../hosts/processes.ts'
-import { run, until } from '../hosts/shell.ts'
+import { childrenOf, rootOf, statOf } from '../hosts/processes.ts'
+import { run, signal, until } from '../hosts/shell.ts'
 import type { GuestName } from '../lab/lab.ts'
 import { type Container, startContainer } from './nspawn.ts'
 
@@ -71,6 +71,12 @@ export async function openContainers(
   const ip = (place: Place, lines: readonly string[]): Promise<string> =>
     run(inNetwork(place, ['ip', '-batch', '-']), `${lines.join('\n')}\n`, limitMs)
   const initOf = (host: Host): number | undefined => running.get(host)?.init()
+
+  // A shutdown stops all processes of a host for a moment. nsenter then stops itself, and the shutdown would wait for it for ever.
+  const waking = setInterval(() => {
+    const isStuck = (pid: number) => statOf(pid)?.name === 'nsenter' && statOf(pid)?.state === 'T'
+    for (const pid of childrenOf(process.pid).filter(isStuck)) signal(pid, 'SIGCONT')
+  }, 2_000).unref()
 
   function start(host: Host): Container {
     const container = startContainer({
@@ -153,6 +159,7 @@ export async function openContainers(
       )
     },
     async close() {
+      clearInterval(waking)
       for (const host of hosts) await containers.crash(host).catch(error => console.error(String(error)))
       for (const place of [lan, ...Object.values(places)]) await place.close()
       rmSync(dir, { recursive: true, force: true })

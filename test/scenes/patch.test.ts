@@ -47,13 +47,10 @@ describe('tandem patch', forScenes, () => {
     const codes = new Set()
     const visit = async () => {
       for (const { code } of (await cluster.status(beta))?.causes ?? []) codes.add(code)
-      // The client runs on the witness, which reboots too.
-      await (
-        await gamma.run(':').then(
-          () => cluster.write,
-          () => () => undefined,
-        )
-      )()
+      // The client runs on the witness. The end of that host is no outage.
+      await cluster.write().catch(async error => {
+        if ((await gamma.type('systemctl is-system-running')).output.match(/^(running|degraded)/)) throw error
+      })
     }
     const outages = await cluster.outagesDuring(async () => {
       await cluster.follow('docs/tasks/patch.md', 'Update all hosts')
