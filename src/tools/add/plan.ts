@@ -102,7 +102,7 @@ async function planCaution(
 
 /** The services of the group must not write to a folder while it moves. */
 function pauseStep({ pair: [{ remote, name }], flags, units }: RunningPair): Step {
-  const stop = `tandem maintenance on ${shellWord(flags.name)} --for 2h --reason add; for unit; do systemctl stop -- "$unit"; done`
+  const stop = `tandem maintenance on ${shellWord(flags.name)} --for 2h; for unit; do systemctl stop -- "$unit"; done`
   return {
     node: name,
     says: `begin a maintenance of ${flags.name}, and stop ${listed(units)}`,
