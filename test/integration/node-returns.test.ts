@@ -76,9 +76,13 @@ describe('a process that ends or hangs', () => {
     const old = pidOf(alpha, 'beat')!
     const since = logFromNow(beta)
     signal(old, 'SIGKILL')
-    await until('a new heartbeat process', patienceMs, () => ![undefined, old].includes(pidOf(alpha, 'beat')))
+    // Each status of alpha is one that it would tell beta of.
+    await until('a new heartbeat process', patienceMs, async () => {
+      const { beat } = (await status(alpha))!
+      return beat.state === 'up' && beat.pid !== old
+    })
     const after = await untilStatus(beta, 'the new generation', seen => peer(seen, 'alpha').generation === 2)
-    expect(after.state).toBe('ok')
+    expect(after.causes).toEqual([])
     await outlast([alpha, beta], 500)
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], ['start db']])
     expect(since()).toContain('Heartbeat restart on node alpha (generation 2)')

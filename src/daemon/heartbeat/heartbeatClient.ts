@@ -144,7 +144,12 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   })
   const awaitingStats: (() => void)[] = []
 
-  const send = (line: ToBeat): void => connection.send(line)
+  let settingsAtMs = nowMs()
+
+  function send(line: ToBeat): void {
+    if (line.type === 'settings') settingsAtMs = nowMs()
+    connection.send(line)
+  }
 
   /**
    * Sends the settings. A new heartbeat process gets a new generation (count of starts), which is saved first. A heartbeat
@@ -335,6 +340,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     sources: peer => stats?.peers.find(({ node }) => node === peer)?.sources ?? [],
     listening: () => ({
       ...listeningOn(settings, stats),
+      forMs: nowMs() - settingsAtMs,
       isBehind: nowMs() - Math.max(readMarkAtMs, skipping.untilMs()) > 2 * settings.timing.keepaliveMs,
     }),
     closedLinks: () => closedLinks(stats),

@@ -173,6 +173,8 @@ export interface Listening {
   readonly port: number
   /** tandemd has not read the recent messages of the heartbeat process. */
   readonly isBehind?: boolean
+  /** How long the heartbeat process has had these links. */
+  readonly forMs?: number
 }
 
 export const sharedKeyProblems = ({ witness }: Settings, stats: BeatStats | undefined): Finding[] =>

@@ -193,9 +193,13 @@ const dataProblems = ({ config: { self } }: Cluster, { told = new Map() }: Statu
       .map((one: Finding) => ({ group, about: self, subject, ...one, text: `${subject}: ${one.text}` })),
   )
 
-function heard({ config, members }: Cluster, { nowMs, ears }: StatusFacts, hearing: Hearing): HearingStatus {
+/** A new heartbeat process, or one with new links, has not had the time to hear anybody. */
+const listenedMs = ({ nowMs, ears }: StatusFacts, sinceMs: number): number =>
+  Math.min(nowMs - sinceMs, ears.forMs ?? Number.POSITIVE_INFINITY)
+
+function heard({ config, members }: Cluster, around: StatusFacts, hearing: Hearing): HearingStatus {
   const { self, nodes, timing } = config
-  return hearingOf({ self, nodes, timing, forMs: nowMs - members.bornAtMs, hearing, ears })
+  return hearingOf({ self, nodes, timing, forMs: listenedMs(around, members.bornAtMs), hearing, ears: around.ears })
 }
 
 const cutProblems = (hearing: HearingStatus | undefined): readonly Finding[] =>
@@ -337,7 +341,7 @@ function liveProblems(c: Cluster, around: StatusFacts): Finding[] {
     if (peer.health !== 'up') continue
     // The witness (a third node that only votes) need not be on every link: often one is a cable between the two other nodes.
     const hasAllLinks = peer.node !== c.config.witness && c.config.self !== c.config.witness
-    const settled = hasAllLinks && around.nowMs - peer.upSinceMs > c.config.timing.deadtimeMs
+    const settled = hasAllLinks && listenedMs(around, peer.upSinceMs) > c.config.timing.deadtimeMs
     for (const { name, state } of around.links(peer.node)) {
       if (state === 'up' || (state === 'unseen' && !settled)) continue
       if (around.closedLinks.some(closed => closed.name === name)) continue

@@ -45,7 +45,10 @@ export function causesFeature({ node, status, hide, say }: Daemon): Feature {
             causes.map(one => ({ ...one, since: since.get(keyOf(one))! })),
             hide(),
           )
-    const news = own.filter(({ code, about }) => !rowOf(code).isCommon || about === self).slice(0, mostTold)
+    // The news of a silent heartbeat process would travel only when it is no longer true.
+    const news = own
+      .filter(({ code, about }) => code !== 'BEAT' && (!rowOf(code).isCommon || about === self))
+      .slice(0, mostTold)
     const what = JSON.stringify(news.map(one => [keyOf(one), isExplained(one)]))
     if (what !== told.what || clock.nowMs() - told.atMs > renewMs) {
       shared.share(asFacts(news))

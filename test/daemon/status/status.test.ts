@@ -438,6 +438,18 @@ describe('links', () => {
     })
   })
 
+  test('a link is not blamed before a new heartbeat process has listened to it for a deadtime', () => {
+    const core = newCore([])
+    for (let i = 0; i < 14; i++) core.hear()
+    const codesAfter = (forMs: number) =>
+      statusFrom(core, {
+        links: () => [{ ...up, state: 'unseen' }],
+        ears: { listening: [], refused: {}, device: 'eth0', port: 694, forMs },
+      }).problems.map(({ code }) => code)
+    expect(codesAfter(100)).not.toContain('LINK')
+    expect(codesAfter(60_000)).toContain('LINK')
+  })
+
   test('the witness need not have all links, but one that it has lost counts', () => {
     const core = newCore([], { witness: beta })
     for (let i = 0; i < 14; i++) core.hear()
