@@ -136,6 +136,15 @@ const group = object({
     names('The nodes that have every confirmed write, by the record of a pair with a witness. Absent: no record.'),
   ),
   couldStartOn: names('The other nodes that could start it, and where its healthy:: checks pass.'),
+  refusedMoves: optional(
+    list(
+      object({
+        to: text('The node.'),
+        why: text('The first reason against that node, as words that follow its name.'),
+      }),
+      'The nodes to which "tandem move" would not bring it now. Absent if there is none, or if it runs nowhere.',
+    ),
+  ),
   healthyOn: optional(names('The nodes where all its healthy:: checks pass. Absent if it has none.')),
   sickOn: optional(names('The nodes where one of them fails. A node in neither list has no present result.')),
   answers: optional(flag('Whether its addresses answer the waiting node. Absent if no node can ask them now.')),

@@ -132,6 +132,10 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
         : `${group.name} runs nowhere`
   const whyNone = (): string =>
     obstacle ?? unproven ?? (able === undefined && !still ? unableOnes(c, group, on) : ifDies)
+  const refusedMoves = (on.length === 0 ? [] : group.homes).flatMap(to => {
+    const [reason] = on.includes(to) ? [] : reasonsAgainst(c, group, to, 'order')
+    return reason ? { to, why: reason.says } : []
+  })
   const takeover = { promised, ...fate, ...(!promised && { why: whyNone() }) }
   return {
     name: group.name,
@@ -167,6 +171,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
       still !== undefined
         ? []
         : successors(c, group).filter(node => (whyNot(c, group, node) ?? whyUnproven(c, group, node)) === undefined),
+    ...(refusedMoves.length > 0 && { refusedMoves }),
     ...healthOf(c, group),
     ...answersOf(c, group),
     ...(group.noData && { dataNone: countsAsNoData(c, group) ? 'counts' : 'unconfirmed' }),

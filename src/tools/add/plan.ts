@@ -112,8 +112,8 @@ function pauseStep({ pair: [{ remote, name }], flags, units }: RunningPair): Ste
   }
 }
 
-export const endPause = (group: string): string =>
-  `! tandem status --json | grep -q '"maintenance"' || tandem maintenance off ${shellWord(group)}`
+/** It may be repeated. */
+export const endPause = (group: string): string => `tandem maintenance off ${shellWord(group)}`
 
 /** The folders would lie in the mount point, beside the data of the group. As in setup, no client is taken to see one in /var/lib. */
 async function checkHidden(

@@ -52,6 +52,12 @@ const canBegin = (status: Status): boolean =>
   !isCopying(status) &&
   status.groups.every(({ state }) => state === 'halted' || state === 'running')
 
+/** Found later, it would stop the round half-way, when a sync is no longer allowed. */
+function whyNoMove({ groups }: Status): WhyNot {
+  const [first] = groups.flatMap(({ name, refusedMoves = [] }) => refusedMoves.map(one => ({ name, ...one })))
+  return first && `${first.name} cannot move to ${first.to}, which ${first.why}\nTo see what to do, type: tandem status`
+}
+
 function whyNotHere({ self, witness }: Settings, { groups, causes = [] }: Status): WhyNot {
   const leader = causes.find(one => isPatching([one]))?.about
   if (leader !== undefined && leader !== self)
@@ -82,7 +88,8 @@ async function begin(flags: PatchFlags, terminal: Terminal, logins: Logins, outc
   if (flags.abandon) return abandon(settings, logins, { flags, terminal, outcome })
   failIf(await whyUnsettled(here.remote, () => true))
   const status = await statusOn(here.remote)
-  if (open === undefined) failIf(whyNotHere(settings, status) ?? (await whyUnsettled(here.remote, canBegin)))
+  if (open === undefined)
+    failIf(whyNotHere(settings, status) ?? (await whyUnsettled(here.remote, canBegin)) ?? whyNoMove(status))
   const round: Round = {
     version: 1,
     id: randomUUID(),

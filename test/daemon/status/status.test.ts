@@ -428,6 +428,15 @@ describe('nodes', () => {
   })
 })
 
+test('a group names the node that would refuse its move', () => {
+  const core = wellCore()
+  expect(group(statusFrom(core), web).refusedMoves).toBeUndefined()
+  core.post({ type: 'lacksParts', group: db, is: true })
+  expect(group(statusFrom(core), db).refusedMoves).toEqual([
+    { to: alpha, why: 'lacks packages or settings of the group' },
+  ])
+})
+
 describe('links', () => {
   test('a dead link makes the cluster degraded', () => {
     const dead = { ...up, name: 'ucast eth1 10.1.0.2', state: 'dead' as const }
