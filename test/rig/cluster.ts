@@ -96,6 +96,21 @@ export async function openCluster(hosts: Hosts, service: Service, deb = hosts.de
     status,
     untilStatus,
     setupLine: `tandem setup beta --address ${address} --witness gamma --disk ${hosts.disk} ${service.options} --yes`,
+    /**
+     * Kills a command a moment after it has announced a step. Returns false if it has come to its end first.
+     * @param at the first words of the step, or its place among those that no earlier call has reached.
+     */
+    async breakOff(host: Host, line: string, at: string | number, afterS = 0.2) {
+      const steps = `grep -E '^(alpha|beta|gamma): ' /tmp/said | grep -v '^[a-z]*: undo' | cut -c1-30`
+      const found =
+        typeof at === 'string' ? `grep '^${at}' /tmp/said` : `${steps} | grep -vxFf /tmp/reached | sed -n ${at}p`
+      const { code, output } = await host.type(`: >/tmp/said; touch /tmp/reached; ${line} >/tmp/said 2>&1 & pid=$!
+        while kill -0 $pid 2>/dev/null && [ -z "$(${found})" ]; do sleep 0.05; done; sleep ${afterS}; kill -9 $pid 2>/dev/null
+        ${steps} >>/tmp/reached; cat /tmp/said; wait $pid 2>/dev/null`)
+      report(code === 137 ? `killed at: ${output.trim().split('\n').at(-1)}` : output)
+      expect([0, 137], output).toContain(code)
+      return code === 137
+    },
     /** Types the commands of a section of a page, as one who agrees to each question. */
     async follow(path: string, section: string) {
       async function type(name: string, command: string) {

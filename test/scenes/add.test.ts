@@ -1,19 +1,32 @@
 /** `tandem add` gives a pair that serves more to do. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { execa } from 'execa'
 import { describe, expect, test } from 'vitest'
 import { adapt } from '../docs/terminal.ts'
 import { needs } from '../needs.ts'
-import { report } from '../recipes/site.ts'
+import { history, packageOf } from '../released/releases.ts'
 import { openCluster } from '../rig/cluster.ts'
 import { forScenes, openHosts } from '../rig/scene.ts'
 import { address, aptInstall } from '../rig/service.ts'
 import { services } from '../rig/services/all.ts'
 import { curl } from '../rig/services/wordpress.ts'
-import { rounds } from '../size.ts'
+import { isLong } from '../size.ts'
 
 const manual = 'docs/tasks/add.md'
 const second = '10.77.0.101'
+
+/** It only notes the orders, because the test cuts the power. */
+const powerSwitch = folder => `#!/bin/sh
+eval "$(grep -E '^(action|plug)=')"
+[ $action = status ] || { echo $action $plug >>${folder}/switched; exit; }
+[ "$(grep -s " $plug$" ${folder}/switched | tail -n 1)" != "off $plug" ] || exit 2`
+
+/** Breaks a command off again and again, until it comes to its end. The short form takes its first steps, and then each third. */
+async function breakUntilDone({ alpha, breakOff }, line, afterEach) {
+  let breaks = 0
+  for (; await breakOff(alpha, line, isLong || breaks < 4 ? 1 : 3); breaks++) await afterEach()
+  expect(breaks).toBeGreaterThan(4)
+}
 
 describe('tandem add', forScenes, () => {
   test('a WordPress pair gets Redis, Samba with a second address, a folder and a further group', async () => {
@@ -75,6 +88,50 @@ describe('tandem add', forScenes, () => {
     await cluster.write()
   })
 
+  test('a pair of release 0.5.0 gets them too, also after breaks', needs(history('48f47f51')), async () => {
+    const hosts = await openHosts()
+    copyFileSync(packageOf('48f47f51'), `${hosts.share}/old.deb`)
+    const cluster = await openCluster(hosts, services.mariadb, '/share/old.deb')
+    const { alpha, beta, must } = cluster
+    await must(alpha, `tandem setup beta --address ${address} --service none --package /share/old.deb --yes`)
+    for (const host of [beta, alpha])
+      await host.run(`dpkg --install ${hosts.deb}; systemctl restart tandemd; systemctl restart tandem-beat`)
+    await cluster.untilWell(alpha)
+    await breakUntilDone(cluster, 'tandem add --database --witness gamma --yes --no-prove', () =>
+      cluster.write('10.77.0.1').catch(() => undefined),
+    )
+    await must(alpha, 'tandem add --prove --yes')
+    expect(await alpha.run('cat /etc/ha.d/ha.cf')).toMatch(/^deadtime (6|10)\b/m)
+    await cluster.write()
+    await cluster.untilWell(alpha)
+    await alpha.crash()
+    await cluster.expectWords()
+    await cluster.write()
+  })
+
+  test('a pair that a person has made gets power switches and a disk, also after breaks', async () => {
+    const cluster = await openCluster(await openHosts(), services.redis)
+    const { alpha, beta, common, must } = cluster
+    await beta.run(`dpkg --install ${cluster.deb}`)
+    for (const host of [alpha, beta])
+      await host.run(`cd /etc/ha.d; printf 'keepalive 1\\ndeadtime 5\\ninitdead 20\\nbcast eth0\\nauto_failback off\\nnode alpha\\nnode beta\\n' >ha.cf
+        printf '# The shop\\nalpha IPaddr::${address}/24/eth0\\n' >haresources
+        printf 'auth 1\\n1 sha1 ${'0123456789abcdef'.repeat(4)}\\n' | install -m 600 /dev/stdin authkeys
+        install /dev/stdin /usr/local/sbin/switch <<'END'\n${powerSwitch(common)}\nEND
+        systemctl enable -q --now tandemd`)
+    await cluster.untilWell(alpha)
+    const switches = ['alpha', 'beta'].map(name => `--fence '${name}=/usr/local/sbin/switch plug=${name}'`).join(' ')
+    const add = `tandem add --service redis-server --disk ${cluster.disk} ${switches} --yes`
+    await breakUntilDone(cluster, `${add} --no-prove`, () => cluster.write('10.77.0.1').catch(() => undefined))
+    await must(alpha, `${add} --prove`)
+    expect(await beta.run('cat /etc/ha.d/haresources')).toContain('# The shop')
+    await cluster.write()
+    await cluster.untilWell(alpha)
+    await alpha.crash()
+    await cluster.expectWords()
+    expect(await beta.run(`cat ${common}/switched`)).toContain('off alpha')
+  })
+
   test(
     'the playbook makes a pair with data and a witness, and its second run changes nothing',
     needs('ansible-core'),
@@ -116,17 +173,7 @@ describe('tandem add', forScenes, () => {
     await redis.expectWords('10.77.0.1')
     await alpha.run(`rm -r ${dropIn}; systemctl daemon-reload`)
 
-    const { steps } = JSON.parse(await must(alpha, `${add} --dry-run --json 2>/dev/null`))
-    const last = steps.slice(-rounds({ short: 9, long: 99 }))
-    for (const { node, text } of last) {
-      const start = `${node}: ${text}`.slice(0, 28)
-      // The command is killed a moment after it has announced that step.
-      const { output } = await alpha.type(`rm -f /tmp/said; ${add} >/tmp/said 2>&1 & pid=$!
-        while kill -0 $pid 2>/dev/null && ! grep -q '^${start}' /tmp/said; do sleep 0.05; done; sleep 0.2; kill -9 $pid; cat /tmp/said`)
-      report(`killed at "${start}": ${output.trim().split('\n').at(-1)}`)
-      await redis.write('10.77.0.1').catch(() => undefined)
-    }
-    await must(alpha, add)
+    await breakUntilDone(cluster, add, () => redis.write('10.77.0.1').catch(() => undefined))
     await redis.write()
     await cluster.write()
     await cluster.untilWell(alpha)

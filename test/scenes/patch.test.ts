@@ -1,5 +1,6 @@
 /** `tandem patch` updates and reboots three hosts while a client writes. */
 import { describe, expect, test } from 'vitest'
+import { until } from '../hosts/shell.ts'
 import { openCluster } from '../rig/cluster.ts'
 import { openRepository } from '../rig/repository.ts'
 import { forScenes, openHosts } from '../rig/scene.ts'
@@ -67,6 +68,42 @@ describe('tandem patch', forScenes, () => {
     expect(JSON.parse(await must(beta, 'tandem patch --yes --json 2>/dev/null')).changed).toBe(false)
   })
 
+  test('waits for a sync, reboots all hosts, and tells of a failed last turn', async () => {
+    const cluster = await openPair(services.redis)
+    const { alpha, beta, gamma, must, publish } = cluster
+    const hasCause = code => status => status.causes.some(cause => cause.code === code)
+    for (const host of [alpha, beta])
+      await host.run(`printf '#!/bin/sh\\ncat >>/root/alerts\\n' | install /dev/stdin /usr/local/bin/alert`)
+    await must(alpha, 'echo alert program /usr/local/bin/alert >>/etc/ha.d/ha.cf; tandem push --yes')
+    await cluster.untilCompared(beta)
+    await alpha.run('echo "timeout 900" >>/etc/redis/redis.conf')
+    await cluster.untilStatus(alpha, 'the refusal', ({ groups }) => groups[0].refusedMoves)
+    expect(await must(alpha, 'tandem patch --reboot --yes', 4)).toContain('beta, which lacks packages or settings')
+    await must(alpha, 'tandem sync --yes')
+
+    const boots = await Promise.all([alpha, beta, gamma].map(bootOf))
+    await must(alpha, 'tandem patch --reboot --yes')
+    await cluster.untilStatus(alpha, 'the end of the round', isFinished, 300_000)
+    for (const [at, host] of [alpha, beta, gamma].entries()) expect(await bootOf(host), host.name).not.toBe(boots[at])
+    await cluster.write()
+
+    await publish('redis-server', '[ "$(uname -n)" != beta ] || [ -e /root/mended ] || exit 1')
+    expect(await must(beta, 'tandem patch --yes', 1)).toContain('main runs on alpha')
+    await until(
+      'the alert',
+      180_000,
+      async () => {
+        const all = await Promise.all([alpha, beta].map(host => host.run('cat /root/alerts 2>/dev/null || :')))
+        return all.join().includes('"tandem patch" has stopped')
+      },
+      1_000,
+    )
+    await cluster.untilStatus(alpha, 'the failure', hasCause('PATCH-FAILED'))
+    await must(beta, 'touch /root/mended; tandem patch --yes')
+    await cluster.untilStatus(beta, 'the end of the round', isFinished, 300_000)
+    await cluster.expectWords()
+  })
+
   test('a pair of databases serves on while a boot fails, and the command finishes after a break at each step', async () => {
     const cluster = await openPair(services.mariadb, '--database --witness gamma')
     const { alpha, beta, must, publish } = cluster
@@ -82,8 +119,7 @@ describe('tandem patch', forScenes, () => {
     await beta.run(`rm ${dropIns}; systemctl daemon-reload; systemctl start ssh tandemd`)
 
     for (const start of ['beta: go into standby', 'beta: take main over', 'alpha: go into standby']) {
-      await alpha.type(`rm -f /tmp/said; tandem patch --yes >/tmp/said 2>&1 & pid=$!
-        while kill -0 $pid 2>/dev/null && ! grep -q '^${start}' /tmp/said; do sleep 0.05; done; sleep 4; kill -9 $pid`)
+      await cluster.breakOff(alpha, 'tandem patch --yes', start, 4)
       await cluster.write().catch(() => undefined)
     }
     // The last host needs no command for its turn.
