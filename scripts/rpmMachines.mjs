@@ -41,6 +41,14 @@ const standIn = (name, more = '', version = '1') =>
 const spec = packages =>
   `Name: stand-ins\nVersion: 1\nRelease: 1\nSummary: -\nLicense: MIT\nBuildArch: noarch\n%description\n${packages.join('')}`
 
+const httpd = version => `${standIn('httpd', '', version)}/usr/lib/systemd/system/httpd.service
+%post -n httpd
+systemctl daemon-reload
+%install
+mkdir -p %{buildroot}/usr/lib/systemd/system
+printf '[Service]\\nExecStart=/usr/bin/python3 -m http.server 80\\n[Install]\\nWantedBy=multi-user.target\\n' >%{buildroot}/usr/lib/systemd/system/httpd.service
+`
+
 /** The repository `base` has Node.js 16, as RHEL 9 has. `newer` has Node.js 26. */
 const repositories = libraries => ({
   base: spec([
@@ -48,14 +56,11 @@ const repositories = libraries => ({
     ...['systemd', 'findutils', 'tar', 'iproute', 'iputils', 'firewalld-filesystem'].map(name => standIn(name)),
     standIn('perl-interpreter', `Provides: ${perlModules.map(name => `perl(${name})`).join(' ')}`),
     standIn('nodejs', 'Epoch: 1', '16.20.2'),
-    `${standIn('httpd')}/usr/lib/systemd/system/httpd.service
-%post -n httpd
-systemctl daemon-reload
-%install
-mkdir -p %{buildroot}/usr/lib/systemd/system
-printf '[Service]\\nExecStart=/usr/bin/python3 -m http.server 80\\n[Install]\\nWantedBy=multi-user.target\\n' >%{buildroot}/usr/lib/systemd/system/httpd.service
-`,
+    httpd('1'),
   ]),
+  updates: spec([httpd('2')]),
+  vendor: spec([standIn('reports')]),
+  later: spec([standIn('reports', '', '2')]),
   newer: spec([standIn('nodejs', 'Epoch: 1', '26.0.0')]),
   old: spec([standIn('tandem', '', '0.4.0')]),
 })
@@ -78,6 +83,7 @@ export async function makeLikeRhel({ sh }, share, rpm) {
       `set -e; rm /etc/os-release
       printf 'ID="rocky"\\nID_LIKE="rhel centos fedora"\\nVERSION_ID="9.${minor}"\\n' >/etc/os-release
       printf '${repository('base', 1)}' >/etc/yum.repos.d/base.repo; printf '${repository('newer', 0)}' >/etc/yum.repos.d/newer.repo
+      printf '${repository('updates', 0)}' >/etc/yum.repos.d/updates.repo
       ${libraries.length > 0 ? '' : `cp /lab/host${process.execPath} /usr/bin/node`}
       rpm -i /lab/share/base/noarch/{bash,systemd,iproute}-1-1.noarch.rpm
       printf '127.0.0.1 localhost\\n10.77.0.1 alpha\\n10.77.0.2 beta\\n' >/etc/hosts; mkdir -pm 700 /root/.ssh`,

@@ -76,6 +76,23 @@ export async function onMachines(guests, check, hasOwnNode) {
     shows(await sh('beta', 'iptables -S'), /^-A IN_public_allow -p udp -m udp --dport 694 .*ACCEPT/m)
     await until('both nodes up', bothUp('beta'), 300)
   })
+  await check('the other node gets a package in the version of this one, from its repository', async () => {
+    const enable = name =>
+      `printf '[${name}]\\nname=${name}\\nbaseurl=file:///lab/share/${name}\\ngpgcheck=0\\n' >/etc/yum.repos.d/${name}.repo`
+    await slow('alpha', `${enable('vendor')}; dnf install -y reports`)
+    await sh('beta', enable('later'))
+    await until('the service on alpha', runsOn('alpha'), 300)
+    shows(await ended('alpha', 'tandem add --with reports --yes'), /exit 0$/)
+    shows(await sh('beta', 'rpm -q reports; rm /etc/yum.repos.d/later.repo'), /^reports-1-1/)
+  })
+  await check('patch updates both nodes with dnf', async () => {
+    for (const node of ['alpha', 'beta']) await sh(node, 'sed -i s/enabled=0/enabled=1/ /etc/yum.repos.d/updates.repo')
+    await until('the service on alpha', runsOn('alpha'), 300)
+    shows(await ended('alpha', 'tandem patch --yes'), /\(httpd\)/, /beta and alpha are up to date/, /exit 0$/)
+    for (const node of ['alpha', 'beta']) shows(await sh(node, 'rpm -q httpd'), /^httpd-2-1/)
+    shows(await ended('beta', 'tandem patch --yes'), /Nothing to do/, /exit 0$/)
+    await slow('beta', 'tandem move main --to alpha')
+  })
   await check('an upgrade stops neither the daemon nor the service', async () => {
     await until('the service on alpha', runsOn('alpha'), 300)
     const processes = async () => `${await pid('alpha', 'tandemd')} ${await pid('alpha', 'httpd')}`

@@ -14,7 +14,7 @@ import { printedLines, type Step, undoneBy, withArgs } from './steps.ts'
 
 /** Where the packages of an application come from. */
 export interface Origin {
-  /** The versions that another host has. apt prefers them, but downgrades nothing for them. */
+  /** The versions that another host has. They are preferred, but nothing is downgraded for them. */
   readonly versions: ReadonlyMap<string, string>
   /** They add repositories. Until they have run, nobody knows whether the packages can be had. */
   readonly sources: readonly Step[]
@@ -180,7 +180,15 @@ async function removeAddedDebs(remote: Remote, before: ReadonlyMap<string, strin
 
 /** With --assumeno, dnf fails even if it has found all packages. It then says that the operation was aborted. */
 function dnf(remote: Remote, wanted: Wanted, answer: '--assumeno' | '--assumeyes'): Promise<string[]> {
-  const text = `said=$(dnf install "$@" 2>&1 </dev/null) && exit
+  const pins = wanted.others.flatMap(name => {
+    const version = wanted.origin?.versions.get(name)
+    return version === undefined ? [] : shellWord(`${name} ${name}-${version}`)
+  })
+  const pinned = `offers=$(dnf -q repoquery --qf '%{name} %{name}-%{version}-%{release}\\n' ${wanted.others.map(shellWord).join(' ')} 2>/dev/null | grep -xF${pins.map(pin => ` -e ${pin}`).join('')} || :)
+for word; do
+  exact=$(printf '%s\\n' "$offers" | awk -v name="$word" '$1 == name { print $2; exit }'); shift; set -- "$@" "\${exact:-$word}"
+done\n`
+  const text = `${pins.length === 0 ? '' : pinned}said=$(dnf install "$@" 2>&1 </dev/null) && exit
 case "$1 $said" in '--assumeno '*'Operation aborted'*) printf '%s\\n' "$said"; exit 0 ;; esac
 why=$(printf '%s\\n' "$said" | grep -E '^(Error: .|No match|Failed|Package .* not signed)|^ +(- |file |installing )' | head -5)
 printf '%s\\n' "\${why:-$said}" >&2; exit 1`

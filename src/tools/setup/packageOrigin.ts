@@ -10,6 +10,22 @@ type Tools = Pick<CopyWishes, 'ask' | 'warn' | 'ending'> & { readonly isDryRun?:
 
 const update = (): string => `${shell('lib-apt')}apt_get update >/dev/null 2>&1 || :`
 
+/** `offers` prints `NAME|VERSION|` for each version of its arguments. Each machine has its own file for the distribution, perhaps with another mirror. */
+const repositories = {
+  apt: {
+    offers: `apt-cache madison "$@" | tr -d ' '`,
+    update,
+    folder: '/sources.list.d/',
+    ofDistribution: /\/(debian|ubuntu)[^/]*$/,
+  },
+  dnf: {
+    offers: `dnf -q repoquery --qf '%{name}|%{version}-%{release}|\\n' "$@" 2>/dev/null || :`,
+    update: (): string => 'dnf -q --assumeyes --refresh makecache >/dev/null 2>&1 </dev/null || :',
+    folder: '/yum.repos.d/',
+    ofDistribution: /\/(redhat|rocky|almalinux|centos|oracle)[^/]*\.repo$/i,
+  },
+}
+
 /** Returns those of the packages that the other machine is to get, and from where. */
 export async function planOrigin(
   pair: Pair,
@@ -21,29 +37,25 @@ export async function planOrigin(
   const none = { versions: new Map(), sources: [] }
   if (names.length === 0) return { packages: names, origin: none }
   if (here.release !== there.release) return { packages: await thoseOfRelease(pair, names, tools), origin: none }
-  if (there.installer !== 'apt' || versions.size === 0) return { packages: names, origin: none }
+  if (versions.size === 0) return { packages: names, origin: none }
+  const tool = repositories[there.installer]
   async function unknown(before = ''): Promise<string[]> {
-    const offers = await printedLines(there.remote, `${before}\napt-cache madison "$@" | tr -d ' '`, names, patient)
+    const offers = await printedLines(there.remote, `${before}\n${tool.offers}`, names, patient)
     return names.filter(
       name => versions.has(name) && !offers.some(line => line.startsWith(`${name}|${versions.get(name)}|`)),
     )
   }
-  const rare = (await unknown()).length === 0 ? [] : await unknown(tools.isDryRun ? '' : update())
-  const found = rare.length === 0 ? [] : await printedLines(here.remote, shell('find-sources'), rare, patient)
-  // The machine has its own lines for the distribution, perhaps with another mirror.
-  const lacking =
-    found.length === 0
-      ? []
-      : await missingOn(
-          there,
-          [...new Set(found)].filter(path => !/\/(debian|ubuntu)[^/]*$/.test(path)),
-        )
-  const files = lacking.some(path => path.includes('/sources.list.d/')) ? lacking : []
+  const rare = (await unknown()).length === 0 ? [] : await unknown(tools.isDryRun ? '' : tool.update())
+  const found =
+    rare.length === 0 ? [] : await printedLines(here.remote, shell('find-sources'), [here.installer, ...rare], patient)
+  const foreign = [...new Set(found)].filter(path => !tool.ofDistribution.test(path))
+  const lacking = foreign.length === 0 ? [] : await missingOn(there, foreign)
+  const files = lacking.some(path => path.includes(tool.folder)) ? lacking : []
   const { steps } = await planCopy(pair, files, { ...tools, given: 'yes', accounts: [], reported: new Map() })
   const read: Step = {
     node: there.name,
     says: 'read the lists of those repositories',
-    run: () => script(there.remote, update(), [], patient),
+    run: () => script(there.remote, tool.update(), [], patient),
   }
   return { packages: names, origin: { versions, sources: steps.length === 0 ? [] : [...steps, read] } }
 }
