@@ -68,7 +68,9 @@ function foreign(kept: Kept, node: NodeId): [string, Advised] {
 
 /** The report of the other nodes. */
 export const receiverReport = (kept: Kept, { stamp, isForeign }: Holding, missed: Stamp | undefined): DataReport => ({
-  ...(missed && kept.peers.length === 1 && { lacking: whyNoTakeover(kept, kept.self, missed.writer) }),
+  ...(missed && kept.peers.length === 1
+    ? { lacking: whyNoTakeover(kept, kept.self, missed.writer) }
+    : { copiedLate: kept.path }),
   lines: [
     stamp === undefined
       ? `${kept.path}: ${kept.self} has no copy`
