@@ -9,8 +9,9 @@ fi
 case $1 in
 apt)
   said=$(apt_get update 2>&1) || { printf '%s\n' "$said" | grep '^E: ' >&2; exit 1; }
-  [ -z "$(dpkg --audit)" ] || { printf 'update\t(an unfinished run of dpkg)\t\t\n'; exit; }
-  said=$(LC_ALL=C apt_get --simulate --with-new-pkgs upgrade)
+  unfinished=$(dpkg --audit)
+  [ -z "$unfinished" ] || printf 'update\tan unfinished run of dpkg\t\t\n'
+  said=$(LC_ALL=C apt_get --simulate --fix-broken --with-new-pkgs upgrade) || [ -n "$unfinished" ]
   printf '%s\n' "$said" | sed -nE 's/^Inst ([^ :]+)[^ ]* (\[([^]]*)\] )?\(([^ ]+).*/update\t\1\t\3\t\4/p'
   ;;
 dnf)

@@ -58,7 +58,7 @@ const patchAnswer = ({ lastPatch, time }: Status, withinMs = Number.POSITIVE_INF
         {
           question: 'last patch:',
           answer: momentOf(lastPatch.time, time),
-          detail: `(finished ${listed(lastPatch.hosts)})`,
+          detail: lastPatch.hosts.length > 1 ? `(finished ${listed(lastPatch.hosts)})` : '(the turn of this node)',
         },
       ]
     : []

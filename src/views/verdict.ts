@@ -75,6 +75,16 @@ function fromOutside(cause: Cause, where: readonly string[]): Cause {
 export const isPatching = (causes: readonly Cause[] = []): boolean =>
   causes.some(({ code }) => code.startsWith('PATCH'))
 
+/** The round ends the standby of a node, so nobody else is advised to. A node may not know yet that the round has stopped. */
+export function duringPatch(causes: readonly Cause[], { nodes }: Pick<Status, 'nodes'>): Cause[] {
+  const hasStopped = causes.some(({ code }) => code === 'PATCH-FAILED')
+  const isStandby = ({ code, about }: Cause): boolean =>
+    code === 'NODE' && nodes.some(({ name, state, standby }) => name === about && state === 'up' && standby)
+  return causes
+    .filter(({ code }) => !hasStopped || code !== 'PATCH')
+    .map(one => (isStandby(one) ? explained({ ...one, summary: one.summary ?? one.text }) : one))
+}
+
 /** The cause that the headline names. An outage comes before what explains it. */
 function leadOf(causes: readonly Cause[]): Cause | undefined {
   const critical = causes.filter(({ severity }) => severity === 'critical')

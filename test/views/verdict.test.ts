@@ -6,7 +6,7 @@ import { advise, toType } from '../../src/common/advice.ts'
 import { rowOf, rows } from '../../src/protocol/findings.ts'
 import { withVerdict } from '../../src/views/causes.ts'
 import { metricsText } from '../../src/views/metrics.ts'
-import { causesOf, commonCauses, verdictOf } from '../../src/views/verdict.ts'
+import { causesOf, commonCauses, duringPatch, verdictOf } from '../../src/views/verdict.ts'
 import { bandOf } from '../../src/web/browser/status/band.ts'
 import { says, type, withDaemon } from '../cli/fake.ts'
 import { overviewOf, story } from '../page/fakeDaemon.ts'
@@ -179,4 +179,17 @@ test('the witness says on each display that it does not know the groups', () => 
   const [status] = statuses({ alpha: { nodes, groups: [] } })
   expect(pluginOutput(status)[1]).toMatch(/^TANDEM OK - all well: the witness does not know the groups/)
   expect(bandOf({ overview: overviewOf(status) }).reasons).toEqual(['the witness does not know the groups'])
+})
+
+test('during a round of patch nobody is told to end a standby, or to wait for a round that has stopped', () => {
+  const nodes = well.nodes.map(node => ({ ...node, standby: node.name === 'beta' }))
+  const problems = [
+    error('PATCH', 'it updates', { about: 'alpha' }),
+    error('PATCH-FAILED', 'it has stopped', { about: 'alpha' }),
+  ]
+  const status = withVerdict({ ...well, nodes, problems })
+  expect(JSON.stringify(status.causes)).toContain('tandem unstandby')
+  const causes = duringPatch(status.causes, status)
+  expect(causesOf({ ...status, causes }).map(({ text }) => text)).toEqual(['it has stopped'])
+  expect(causes.map(({ code }) => code)).toContain('NODE')
 })

@@ -9,7 +9,7 @@ import { rowOf } from '../../protocol/findings.ts'
 import { type Cause, CauseSchema, type Status } from '../../protocol/status.ts'
 import { monotonicClock as clock } from '../../system/clock.ts'
 import { parseJson } from '../../system/storedFile.ts'
-import { commonCauses, isExplained, isPatching, keyOf, verdictOf } from '../../views/verdict.ts'
+import { commonCauses, duringPatch, isExplained, isPatching, keyOf, verdictOf } from '../../views/verdict.ts'
 
 /** `soon` follows an event of the core; it lets a fail-over end first. */
 const lookAfterMs = { soon: 500, troubled: 2_000, calm: 10_000 }
@@ -93,7 +93,11 @@ export function causesFeature({ node, status, hide, say }: Daemon): Feature {
     const causes = commonCauses(status.node, lists)
     if (!isPatching(causes)) return { ...status, ...verdictOf(causes) }
     const isUnplanned = ({ code }: { readonly code: string }): boolean => code !== 'UNEQUAL'
-    return { ...status, problems: status.problems.filter(isUnplanned), ...verdictOf(causes.filter(isUnplanned)) }
+    return {
+      ...status,
+      problems: status.problems.filter(isUnplanned),
+      ...verdictOf(duringPatch(causes.filter(isUnplanned), status)),
+    }
   }
 
   return {

@@ -135,7 +135,9 @@ async function carryOut({ here, settings, terminal, round, save }: Site, { hosts
   }, 'SIGHUP')
   await save({ hosts: [...hosts] })
   const failed = await caught(runSteps(steps, terminal, interrupt.signal)).finally(release)
-  if (failed) {
+  const own = await readTurn(remote)
+  // The turn of this host is the last step, so an interruption during it has left nothing out.
+  if (failed && !(own?.id === round.id && own.stage === 'done' && interrupt.signal.aborted)) {
     await save({ why: failed.message })
     const { groups = [] } = (await askStatus(remote)) ?? {}
     const places = groups.map(
@@ -143,7 +145,6 @@ async function carryOut({ here, settings, terminal, round, save }: Site, { hosts
     )
     throw failure`${failed.message}\nThe round has stopped, and no further host was touched; ${listed(places)}.\nCorrect the cause, then type on ${settings.self}: tandem patch`
   }
-  const own = await readTurn(remote)
   if (own?.id === round.id && own.stage === 'rebooting') {
     terminal.out(`${settings.self} reboots now, and then finishes by itself. To see the result, type: tandem status\n`)
     return exit.done
