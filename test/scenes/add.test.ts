@@ -47,6 +47,7 @@ describe('tandem add', forScenes, () => {
     await alpha.run(`install -d -o www-data /srv/archive; echo old >/srv/archive/file
       printf '[Service]\\nExecStart=/bin/sleep infinity\\n[Install]\\nWantedBy=multi-user.target\\n' >/etc/systemd/system/clock.service; systemctl enable --now clock`)
     await must(alpha, 'tandem add --mount /srv/archive --yes --no-prove')
+    await visit()
     const addGroup = 'tandem add --name time --address 10.77.0.102 --service clock --data none --yes'
     expect(await cluster.outagesDuring(() => must(alpha, addGroup), visit)).toBe(0)
 
@@ -56,6 +57,37 @@ describe('tandem add', forScenes, () => {
     await alpha.crash()
     for (const client of clients) await client.expectWords()
     expect(await beta.run('cat /srv/archive/file; systemctl is-active clock')).toBe('old\nactive')
+  })
+
+  test('a mistake is refused or undone, and a service that ends on the other node fails the test move', async () => {
+    const cluster = await openCluster(await openHosts(), services.samba)
+    const { alpha, beta, must } = cluster
+    await must(alpha, cluster.setupLine)
+    const files = () =>
+      Promise.all([alpha, beta].map(host => host.run('cd /etc/ha.d; cat haresources agents.ini 2>/dev/null || :')))
+    const before = await files()
+    await alpha.run(aptInstall(['redis-server']))
+    expect(await must(alpha, 'tandem add --service redis --yes', 4)).toContain('write redis-server')
+    expect(await must(alpha, `tandem add --service redis-server --address ${second} --dry-run`)).toContain(
+      'will not reach',
+    )
+    expect(await must(alpha, 'tandem add --keep /srv/main-disk --yes', 4)).toContain('moves with the group')
+    expect(await must(alpha, 'tandem add --check tcp://127.0.0.1:81 --yes', 4)).toContain('fails on alpha now')
+
+    const clock = start =>
+      `printf '[Service]\\nExecStart=/bin/sh -c "${start}; exec sleep infinity"\\n[Install]\\nWantedBy=multi-user.target\\n' >/etc/systemd/system/clock.service; systemctl daemon-reload; systemctl enable -q --now clock`
+    await alpha.run(clock('uname -n | grep -q alpha || { sleep 0.5; exit 1; }'))
+    const addClock = `tandem add --name time --address ${second} --service clock --data none --yes`
+    await cluster.breakOff(alpha, addClock, 'alpha: wait until time runs,', 0)
+    await must(alpha, 'tandem add --undo')
+    expect(await files()).toEqual(before)
+    expect(await alpha.run('systemctl is-active clock')).toBe('active')
+    await cluster.breakOff(alpha, addClock, 'alpha: wait until time runs,', 0)
+    await must(alpha, 'tandem add --name main --check tcp://127.0.0.1:445 --yes')
+    expect((await files())[1]).toMatch(/name=time.*\[smbd\]\ncheck = tcp/s)
+    await cluster.untilWell(alpha)
+    expect(await must(alpha, 'tandem add --name time --prove --yes', 1)).toContain('runs on alpha again')
+    await cluster.expectWords()
   })
 
   test('a service is taken out again, with its data', async () => {

@@ -1,9 +1,9 @@
 /**
  * `tandem add`: gives a running pair a further service, address, disk or database. Like setup, it saves the undo of each step first.
- * That ends when the nodes have the new line, because the original data are then no longer the newest.
+ * With data, that ends when the nodes have the new line, because the original data are then no longer the newest.
  */
 import { exit } from '../../common/exitCodes.ts'
-import { caught, Failure, failIf, failure } from '../../common/failure.ts'
+import { caught, Failure, failIf, failure, onFailure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import type { Status } from '../../protocol/status.ts'
 import { confirm } from '../../remote/questions.ts'
@@ -25,6 +25,7 @@ import { type Answers, answersBeforeSetup } from '../setup/clients.ts'
 import { guarded, installServiceHere, sayNotes } from '../setup/dialogue.ts'
 import { placeCopiesStep } from '../setup/diskSteps.ts'
 import { serveStep } from '../setup/firstSync.ts'
+import { keptIn } from '../setup/keptFolders.ts'
 import { inspect, type Machine, whyNotFree } from '../setup/machine.ts'
 import type { Pair } from '../setup/networks.ts'
 import { warnOn } from '../setup/outcome.ts'
@@ -114,7 +115,7 @@ async function carryOut(pair: Pair, plan: AddPlan, record: AddRecord, session: S
   if (failed) return giveUp(here, failed.message, plan.before, record, run)
   record.isHandedOver = true
   await saveRecord(here, record)
-  return handOver(pair, record, session, run, stoppedMs)
+  return handOver(pair, record, session, run, plan.stopped.length === 0 ? undefined : stoppedMs)
 }
 
 /** They may be repeated. @param holder the node that has the group. */
@@ -141,11 +142,13 @@ function startSteps(pair: Pair, record: AddRecord): Step[] {
     node: name,
     says: `end the maintenance of ${outline.group}`,
     async run() {
-      await script(remote, endPause(outline.group), [], patient)
+      // After a new line, Tandem checks the whole group, and starts the new storage first.
+      const units = addition.words.length === 0 ? addition.paused : []
+      await script(remote, endPause(outline.group, units, outline.disk?.mount), [], patient)
       await untilStatus(remote, status => (hasWords(status, record, 'every') ? 'done' : 'not yet'))
     },
   }
-  return [...(addition.isPaused ? [resume] : []), serveStep(pair, outline)]
+  return [...(addition.paused.length > 0 ? [resume] : []), serveStep(pair, outline)]
 }
 
 async function handOver(pair: Pair, record: AddRecord, session: SetupSession, run: GuardedRun, stoppedMs?: number) {
@@ -159,29 +162,49 @@ async function handOver(pair: Pair, record: AddRecord, session: SetupSession, ru
     const both = await Promise.all(pair.map(({ remote }) => askStatus(remote)))
     if (both.some(status => status === undefined || hasWords(status, record, 'some')))
       return failHandedOver(here.remote, record.outline)(failed)
-    Object.assign(record, { isHandedOver: false, mayUndo: undefined })
-    await saveRecord(here.remote, record)
+    await beforeHandOver(here, record)
     return giveUp(here.remote, failed.message, [], record, run)
   }
-  await saveRecord(here.remote, { ...record, undo: [], addition: { ...record.addition, edits: [] } })
-  return finish(pair, record.outline, run, stoppedMs, startSteps(pair, record))
+  const tooLate = failHandedOver(here.remote, record.outline)
+  const undo = onFailure(async ({ message }): Promise<never> => {
+    await takeBack(here, record, session).catch(onFailure(more => tooLate(failure`${message}\n${more.message}`)))
+    return giveUp(here.remote, message, [], record, run)
+  })
+  if (movesData(record))
+    await saveRecord(here.remote, { ...record, undo: [], addition: { ...record.addition, edits: [] } })
+  return finish(pair, record.outline, run, stoppedMs, startSteps(pair, record), movesData(record) ? tooLate : undo)
+}
+
+const movesData = ({ outline, addition }: AddRecord): boolean => hasData(outline) || keptIn(addition.words).length > 0
+
+const beforeHandOver = ({ remote }: Machine, record: AddRecord): Promise<void> =>
+  saveRecord(remote, Object.assign(record, { isHandedOver: false, mayUndo: undefined }))
+
+/** Gives the nodes their former files. */
+async function takeBack(here: Machine, record: AddRecord, session: SetupSession): Promise<void> {
+  const edits = record.addition.edits.map(({ name, from, to }) => ({ name, from: to, to: from }))
+  session.terminal.out(`${here.name}: undo: write ${listed(edits.map(({ name }) => name))} on both nodes, and reload\n`)
+  await pushEdits(session, edits)
+  await beforeHandOver(here, record)
 }
 
 /** Undoes or finishes a command that was broken off. Returns the exit code; undefined if a new one may begin. */
 async function goOn(here: Machine, record: AddRecord, session: SetupSession): Promise<number | undefined> {
   const { flags, terminal, logins, outcome } = session
-  const isFinished = record.isHandedOver && !record.isOnTrial
-  const next = isFinished ? 'finishes it, with its former options' : 'undoes its steps first'
+  const isPushed = record.isHandedOver && !record.isOnTrial
+  if (isPushed && flags.undo && movesData(record))
+    throw failure`the service may have written new data since the earlier "tandem add", so that cannot be undone; leave out --undo`
+  const isFinished = isPushed && !flags.undo
+  const next = isFinished ? 'finishes it first' : 'undoes its steps first'
   terminal.out(
-    `An earlier "tandem add" was broken off${record.isOnTrial ? ' during its test move' : ''}. This command ${next}.\n`,
+    `An earlier "tandem add" has not come to ${record.isOnTrial ? 'the end of its test move' : 'its end'}. This command ${next}.\n`,
   )
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
     return exit.done
   }
-  if (isFinished && flags.undo)
-    throw failure`the service may have written new data since, so that cannot be undone; leave out --undo`
   outcome.changed = true
+  if (isPushed && !isFinished) await takeBack(here, record, session)
   if (!isFinished) await guarded(record, session, run => undoAll(here.remote, record, run))
   if (!isFinished && !record.isOnTrial)
     terminal.out(`Those steps are undone. ${await sayUndone(here.remote, record.outline)}\n`)
@@ -189,7 +212,11 @@ async function goOn(here: Machine, record: AddRecord, session: SetupSession): Pr
   const there = await logins.meet(record.hosts[0]!.target).catch(failHandedOver(here.remote, record.outline))
   const pair = [here, there] as const
   if (isFinished) await guarded(record, session, run => handOver(pair, record, session, run))
-  return conclude(pair, record, session)
+  const hasMore =
+    addsSomething(flags) && addsSomething((await meetPair(await inspect(thisHost()), flags, logins)).flags)
+  if (!hasMore) return conclude(pair, record, session)
+  terminal.out(`${sayNotes(record.outline)}To try ${record.outline.group} later, type: ${toProve(record)}\n`)
+  return undefined
 }
 
 async function conclude(pair: Pair, record: AddRecord, session: SetupSession, before?: Answers): Promise<number> {
@@ -216,7 +243,7 @@ async function prove(pair: Pair, group: string, session: SetupSession, before?: 
   const record: AddRecord = {
     ...{ version: 3, isHandedOver: true, isOnTrial: true, undo: [], hosts: [{ name, target: name }] },
     outline: await outlineOf(here, group, false),
-    addition: { edits: [], words: [], isPaused: false },
+    addition: { edits: [], words: [], paused: [] },
   }
   await forgetFailure(pair, group)
   await whileWriting({ pair, record, before, guarded: work => guarded(record, session, work) }, runTrial)

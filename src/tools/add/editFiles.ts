@@ -25,7 +25,7 @@ export interface NewWords {
 
 const ended = (text: string): string => text.replace(/[^\n]$/, '$&\n')
 
-const isStorage = (one: Resource): boolean =>
+export const isStorage = (one: Resource): boolean =>
   one.agent === 'keep' || mountOf(one) !== undefined || one.facts?.replicates === true || isDatabase(one)
 
 /** With data the address is last, so that no client meets a service without them. */

@@ -1,4 +1,5 @@
 /** Turns the answers into the steps of `tandem add`. They are those of setup, but the files reach the nodes by a push. */
+import { mountOf } from '../../agents/filesystem/line.ts'
 import { failIf, failure } from '../../common/failure.ts'
 import { unitsOf } from '../../common/serviceFiles.ts'
 import { shellWord } from '../../common/shellWord.ts'
@@ -25,7 +26,7 @@ import { newEnding } from '../setup/secondNode.ts'
 import { isService } from '../setup/services.ts'
 import type { SetupSession } from '../setup/session.ts'
 import { fenceTestStep } from '../setup/start.ts'
-import { configFile, filesStep, isTrue, patient, type Step, script, undoneBy } from '../setup/steps.ts'
+import { configFile, filesStep, isTrue, patient, type Step, script, undoneBy, withArgs } from '../setup/steps.ts'
 import { agentsIni } from '../setup/texts.ts'
 import { timesOf } from '../setup/times.ts'
 import { inOrder, type NewWords, withCaution, withGroup, withSections, withWords } from './editFiles.ts'
@@ -101,19 +102,24 @@ async function planCaution(
 }
 
 /** The services of the group must not write to a folder while it moves. */
-function pauseStep({ pair: [{ remote, name }], flags, units }: RunningPair): Step {
+function pauseStep({ pair: [{ remote, name }], flags, units, group }: RunningPair): Step {
+  const [mount] = group!.resources.flatMap(one => mountOf(one)?.directory ?? [])
   const stop = `tandem maintenance on ${shellWord(flags.name)} --for 2h; for unit; do systemctl stop -- "$unit"; done`
   return {
     node: name,
     says: `begin a maintenance of ${flags.name}, and stop ${listed(units)}`,
     isNotable: true,
     run: () => script(remote, stop, units.toReversed(), patient),
-    ...undoneBy(remote, endPause(flags.name)),
+    ...undoneBy(remote, endPause(flags.name, units, mount)),
   }
 }
 
-/** It may be repeated. */
-export const endPause = (group: string): string => `tandem maintenance off ${shellWord(group)}`
+/** Tandem would find the stopped units only one by one, and count each as a failure. So they start first, if their disk is here. */
+export const endPause = (group: string, units: readonly string[], mount: string | undefined): string =>
+  withArgs(
+    `! mountpoint -q ${shellWord(mount ?? '')} 2>/dev/null || for unit; do systemctl start -- "$unit" || :; done; tandem maintenance off ${shellWord(group)}`,
+    units,
+  )
 
 /** The folders would lie in the mount point, beside the data of the group. As in setup, no client is taken to see one in /var/lib. */
 async function checkHidden(
@@ -127,11 +133,13 @@ async function checkHidden(
     throw failure`the clients of ${group!.name} could see what is put into ${disk.mount}; name a new disk with --disk DEVICE`
 }
 
-function checkData({ settings, group }: RunningPair, { data, application }: PlacedAnswers): void {
+function checkData({ settings, group }: RunningPair, { data, application, kept }: PlacedAnswers): void {
   for (const other of settings.groups.filter(one => one !== group)) {
-    const inside = application.folders.find(({ path }) => movingFoldersOf(other).some(one => isWithin(path, one)))
+    const inside = [...application.folders.map(({ path }) => path), ...kept].find(path =>
+      movingFoldersOf(other).some(one => isWithin(path, one)),
+    )
     if (inside)
-      throw failure`${inside.path} moves with the group ${other.name}; to extend that one, add --name ${shellWord(other.name)}`
+      throw failure`${inside} moves with the group ${other.name}; to extend that one, add --name ${shellWord(other.name)}`
   }
   const hasDatabase = data?.hasDatabase || group?.resources.some(isDatabase)
   const hasDisk = data?.disk || group?.resources.some(({ facts }) => facts?.replicates)
@@ -215,7 +223,7 @@ export async function planAddition(
   const hasKeys = settings.groups.some(({ resources }) => keptIn(resources.map(({ name }) => name)).length > 0)
   const keeping = kept.length === 0 ? [] : [makeRoomStep(there, kept, newEnding()), ...(hasKeys ? [] : keysStep(pair))]
   return {
-    addition: { edits, words: inOrder(words), isPaused },
+    addition: { edits, words: inOrder(words), paused: isPaused ? [...units] : [] },
     files: [...edits.map(({ name, to }) => configFile(name, to)), ...(data?.shown ?? [])],
     before: [
       ...(data?.first ?? []),
@@ -234,7 +242,10 @@ export async function planAddition(
     about: [...(data?.about ?? sayWithoutData(there.name, answers, tools)), ...sayRestart(running, words)],
     aboutFolders: aboutFolders(answers, data),
     second,
-    onlyHere: await findOnlyHere(pair, answers.application, second.covered),
+    onlyHere: await findOnlyHere(pair, answers.application, [
+      ...second.covered,
+      ...settings.groups.flatMap(movingFoldersOf),
+    ]),
     outline: {
       group: flags.name,
       address: address.address,

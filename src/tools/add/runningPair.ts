@@ -3,6 +3,7 @@ import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { failIf, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { unitsOf as usualUnits } from '../../common/serviceFiles.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
@@ -28,6 +29,7 @@ import type { Logins, SetupFlags } from '../setup/session.ts'
 import { isSettled, whyUnsettled } from '../setup/start.ts'
 import { printedLines, readTexts } from '../setup/steps.ts'
 import { holderOf } from '../setup/trial.ts'
+import { isStorage } from './editFiles.ts'
 
 const { configDir } = usualFolders
 
@@ -135,6 +137,14 @@ async function whatIsLeft(
   }
 }
 
+/** Its `healthy::`, its web server, or its last service. */
+function toCheck({ resources }: Group, units: readonly string[]): string | undefined {
+  const words = resources.map(({ name }) => name)
+  const services = resources.flatMap(one => (one.address || isStorage(one) || !isService(one.name) ? [] : one.name))
+  const web = services.findLast(word => units.includes(word) && usualUnits.web.test(word))
+  return words.find(word => word.startsWith('healthy::')) ?? web ?? services.at(-1)
+}
+
 export const addsSomething = (flags: SetupFlags): boolean =>
   [flags.service, flags.mount, flags.disk, flags.keep, flags.with, flags.without].some(some => some?.length) ||
   flags.database === true ||
@@ -192,6 +202,7 @@ export async function meetPair(host: Machine, typed: SetupFlags, logins: Logins)
       address: address && parsed && { ...readServiceAddress(parsed.address, pair), word: address.name },
       ping: settings.pings[0]?.name,
       protection: protectionOf(settings, typed),
+      checked: group && toCheck(group, units),
     },
   }
 }

@@ -13,7 +13,7 @@ import { type Answers, answersAt, compare } from '../setup/clients.ts'
 import type { Pair } from '../setup/networks.ts'
 import { isCopying, statusOn, untilStatus } from '../setup/start.ts'
 import { printedLines } from '../setup/steps.ts'
-import { bringBack, forgetFailure, holderOf, lastWords, move } from '../setup/trial.ts'
+import { bringBack, checkUnits, forgetFailure, holderOf, lastWords, move } from '../setup/trial.ts'
 
 /** A service that an update has broken often ends just after its start. */
 const steadyMs = 5_000
@@ -53,6 +53,7 @@ export async function moveAndProve(pair: Pair, group: Group, { terminal, unprove
     if (!isThere) await move(from.remote, name, to.name)
     if (address !== undefined) await compare(pair, to.name, address, usual, 'the move')
     await sleep(steadyMs)
+    if (!isThere) await checkUnits(to, units)
     const now = groupIn(await statusOn(to.remote), name)!
     if (
       (await holderOf(to.remote, name)) !== to.name ||

@@ -25,7 +25,7 @@ import {
 import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
 import { pingGapMs } from './pingNode.ts'
 import { whyNoPing, whyNotUnused } from './probes.ts'
-import { proposedCheck } from './proposedCheck.ts'
+import { proposedCheck, whyCheckFails } from './proposedCheck.ts'
 import { type Ask, asker, matching } from './questions.ts'
 import { wordsOnDisk } from './recipes.ts'
 import { findInstalled, isService, readServices, type Services, suggestServices } from './services.ts'
@@ -76,6 +76,8 @@ export interface Present {
   readonly address: ServiceAddress | undefined
   readonly ping: string | undefined
   readonly protection: Protection | undefined
+  /** The resource of that group which gets a check that comes without a service. */
+  readonly checked: string | undefined
 }
 
 export async function collectAnswers(
@@ -131,7 +133,13 @@ export async function collectAnswers(
   const checked = flags.check === undefined ? (web ?? (wantsData(flags) ? undefined : last)) : undefined
   const proposal = checked && (await proposedCheck(pair[0], checked, !installed[0]!.units.has(checked)))
   const givenCheck = flags.check ?? ((present || wantsData(flags)) && proposal === undefined ? 'none' : undefined)
-  const check = await askCheck(services.words, proposal && checked, group, givenCheck, proposal, ask)
+  const words = services.words.length === 0 && flags.check && present?.checked ? [present.checked] : services.words
+  const check = await askCheck(words, proposal && checked, group, givenCheck, proposal, ask)
+  // A pair with data cannot be undone when the check fails later, and a running one would be interrupted.
+  if (check && check.text !== proposal && (present || wantsData(flags)))
+    failIf(
+      await whyCheckFails(pair[0], check, services.units, flags.address === undefined ? undefined : address.address),
+    )
   const hasNoData = !wantsData(flags) && /^n/i.test(await askData(services.words, flags.data, ask))
   const ping: PingNode = present
     ? { address: present.ping }

@@ -177,10 +177,10 @@ export async function finish(
   run: GuardedRun,
   stoppedMs?: number,
   starting = startSteps(pair, outline),
+  tooLate = failHandedOver(pair[0].remote, outline),
 ): Promise<void> {
   const { terminal, interrupt, bar } = run
   const [here, there] = pair
-  const tooLate = failHandedOver(here.remote, outline)
   await runSteps(starting, terminal).catch(tooLate)
   const pause = stoppedMs === undefined ? '' : `, after a pause of ${span((performance.now() - stoppedMs) / 1_000)}`
   terminal.out(`The service runs under Tandem${pause}. Clients reach it at ${outline.address}.\n`)

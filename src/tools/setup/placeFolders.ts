@@ -12,6 +12,7 @@ import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { missingOn } from './serviceSettings.ts'
 import { printedLines, type WhyNot } from './steps.ts'
+import { surveyUnits } from './survey.ts'
 
 export interface PlacedAnswers extends SetupAnswers {
   readonly application: Application
@@ -76,7 +77,10 @@ export async function placeFolders(
   const [missing] = asked.length === 0 ? [] : await missingOn(here, asked)
   if (missing !== undefined) throw failure`--keep ${missing}: ${here.name} has no such folder`
   for (const path of asked) {
-    const why = noKey ?? (await whyNotKept(pair, path))
+    const around = [...present, ...onDisk].find(folder => isWithin(path, folder))
+    const why = around
+      ? `${around} moves with the group, with all that is in it`
+      : (noKey ?? (await whyNotKept(pair, path)))
     if (why !== undefined) throw failure`--keep ${path}: ${why}`
   }
   const left = application.folders.filter(({ path }) => ![...asked, ...onDisk].some(folder => isWithin(path, folder)))
@@ -95,6 +99,11 @@ export async function placeFolders(
     if (why === undefined) kept.push(path)
     else warn(`${path} does not follow by itself, so type "tandem sync" after each change of it. The reason: ${why}`)
   }
+  const { listens = [] } = flags.address === undefined ? {} : await surveyUnits(here, services.units)
+  if (listens.length > 0 && listens.every(place => /^(127\.|\[::1\]|\[::ffff:127\.)/.test(place)))
+    warn(
+      `clients will not reach ${listed(services.units)} at ${answers.address.address}: its TCP ports are only ${listed([...new Set(listens)])}. Let it listen on all addresses`,
+    )
   const { companions } = application
   if (companions.length > 0) warn(`${listed(companions)} must move too, because the same files are open there`)
   const first = Math.max(

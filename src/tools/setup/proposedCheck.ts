@@ -1,7 +1,12 @@
-/** The check that `tandem setup` proposes for a service: one that the service on this host passes now. */
+/** The check of a new service is one that the service on this host passes now, whether it is proposed or typed. */
+import { runCheck } from '../../agents/check/check.ts'
+import { withHost } from '../../cli/check/live.ts'
+import { usualFolders } from '../../common/folders.ts'
 import { unitsOf } from '../../common/serviceFiles.ts'
+import { readCheck } from '../../config/check.ts'
 import { askService } from '../../system/askService.ts'
 import type { Machine } from './machine.ts'
+import { isTrue, type WhyNot } from './steps.ts'
 import { surveyUnits } from './survey.ts'
 
 /** @param isNew the command has yet to install the service. Undefined: none is known. */
@@ -18,4 +23,19 @@ export async function proposedCheck(here: Machine, unit: string, isNew: boolean)
     if ((await askService({ host: '127.0.0.1', port })) !== undefined) return `tcp://127.0.0.1:${port}`
   }
   return undefined
+}
+
+/** Undefined also if it cannot be tried yet: one of the units does not run, or it asks the address that is to come. */
+export async function whyCheckFails(
+  { remote, name }: Machine,
+  { resource, text }: { readonly resource: string; readonly text: string },
+  units: readonly string[],
+  newAddress: string | undefined,
+): Promise<WhyNot> {
+  const read = readCheck(text)
+  if ('bad' in read || (newAddress !== undefined && text.includes(newAddress))) return undefined
+  if (!(await isTrue(remote, 'for unit; do systemctl -q is-active -- "$unit" || exit 1; done', units))) return undefined
+  const check = { target: read.value, rise: 1, fall: 1, timeoutMs: 5_000, certificate: true }
+  const why = await withHost(usualFolders.runDir, host => runCheck(check, resource, host))
+  return why && `--check fails on ${name} now: ${why}\nCorrect the check, or the service.`
 }

@@ -33,7 +33,8 @@ export const asker =
     const fixed = given ?? (yes || terminal.question === undefined ? usual : undefined)
     const answerTo = async (typed: string) => read(typed)
     if (fixed !== undefined) return answerTo(fixed).catch(reworded(why => `${option.split(' ')[0]}: ${why}`))
-    if (terminal.question === undefined) throw failure`without a terminal, this command needs the option ${option}`
+    if (terminal.question === undefined)
+      throw failure`without a terminal, this command needs the option ${option}${about?.includes('\n') === false ? `\n${about}` : ''}`
     if (about !== undefined) terminal.err(`\n${about}\n`)
     for (let tried = 0; tried < tries; tried++) {
       const answer = await attempt(answerTo((await askText(terminal, text, usual)) ?? ''))

@@ -56,8 +56,8 @@ const Addition = v.object({
   edits: v.array(v.object({ name: v.string(), from: v.string(), to: v.string() })),
   /** The resources that the group gets. */
   words: v.array(v.string()),
-  /** The group is in maintenance, and its services are stopped. */
-  isPaused: v.boolean(),
+  /** These units are stopped, and their group is in maintenance. */
+  paused: v.array(v.string()),
 })
 
 export type Addition = v.InferOutput<typeof Addition>

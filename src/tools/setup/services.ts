@@ -17,18 +17,23 @@ export interface Installed {
   /** The systemd services without `.service`, each with its state, such as `enabled`. */
   readonly units: ReadonlyMap<string, string>
   readonly scripts: readonly string[]
+  /** The unit for each name that `systemctl enable` has added. */
+  readonly aliases?: ReadonlyMap<string, string>
 }
 
 /** On a busy host the list can take minutes. */
 export async function findInstalled({ remote, name }: Machine): Promise<Installed> {
   // A busy systemd may not answer in time. The second way reads the folders itself, but lacks generated units.
   const listing = `list() { systemctl "$@" list-unit-files --type=service --no-legend; }
-list || [ ! -d /run/systemd/system ] || list --root=/; ls ${usualFolders.configDir}/resource.d; :`
+list || [ ! -d /run/systemd/system ] || list --root=/; ls ${usualFolders.configDir}/resource.d
+find /etc/systemd/system -maxdepth 1 -type l -name '*.service' -printf 'alias %f %l\\n' 2>/dev/null; :`
   const result = await remote.run(['sh', '-c', listing], patient)
   if (result.code !== 0) throw failure`cannot list the services of ${name}: ${failureOf(result)}`
   const { stdout } = result
   const units = [...stdout.matchAll(/^(\S+)\.service +(\S+)/gm)]
+  const links = [...stdout.matchAll(/^alias (\S+)\.service \S*\/(\S+)\.service$/gm)]
   return {
+    aliases: new Map(links.flatMap(([, alias = '', unit = '']) => (alias === unit ? [] : [[alias, unit]]))),
     units: new Map(units.map(([, name = '', state = '']) => [name, state])),
     scripts: stdout.match(/^\S+$/gm) ?? [],
   }
@@ -77,6 +82,10 @@ export function readServices(text: string, pair: Pair, installed: readonly Insta
   const units = words.flatMap(word => unitOfWord(word, installed[0]!, pair[0]) ?? [])
   const own = units.find(unit => ofEachHost.test(unit))
   if (own !== undefined) throw failure`each node needs its own ${own} all the time, so that is no service of a group`
+  const { aliases = new Map<string, string>() } = installed[0]!
+  const alias = units.find(unit => aliases.has(unit))
+  if (alias !== undefined)
+    throw failure`${alias} is a second name, which ends when Tandem takes the service over; write ${aliases.get(alias)}`
   const lacking = installed.map(has => units.filter(unit => !has.units.has(unit.replace(/@.*/, '@'))))
   const packages = lacking.map((some, at) => some.flatMap(unit => packageOfService(pair[at]!.installer, unit) ?? []))
   // The other machine gets any unit of this host, by the survey.
@@ -87,7 +96,7 @@ export function readServices(text: string, pair: Pair, installed: readonly Insta
   const { installer } = pair[0]
   const known = [...usualServices.filter(unit => !ownNameOf(installer, unit)), ...installed[0]!.units.keys()]
   const meant = isNowhere ? (ownNameOf(installer, unknown) ?? closestWord(unknown, known)) : undefined
-  throw failure`there is no service "${unknown}" on ${where}; ${meant ? `did you mean ${meant}?` : 'install it there first, or correct its name'}`
+  throw failure`there is no service "${unknown}" on ${where}; ${meant ? `did you mean ${aliases.get(meant) ?? meant}?` : 'install it there first, or correct its name'}`
 }
 
 /** The drop-ins of guard-units.sh, as a pattern of the shell. */

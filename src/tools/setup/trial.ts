@@ -8,6 +8,7 @@ import { usualFolders } from '../../common/folders.ts'
 import { withoutSecrets } from '../../common/secretText.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
+import { listed } from '../../common/words.ts'
 import { readPresent } from '../../files/configuration.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
@@ -89,6 +90,14 @@ async function checkPorts(from: Remote, address: string, survey: Survey): Promis
       throw failure`${from.name} does not reach TCP port ${port} of ${address}; the service listens on another address, or a firewall is in the way`
 }
 
+/** For units that have just been started. Another program may answer on the port of one that has ended, and Tandem notices that only later. */
+export async function checkUnits({ remote, name }: Machine, units: readonly string[]): Promise<void> {
+  const ended = `for unit; do ! systemctl show -p ActiveState,SubState,NRestarts -- "$unit" 2>/dev/null |
+  grep -qE '^(ActiveState=failed|SubState=auto-restart|NRestarts=[1-9])' || echo "$unit"; done`
+  const failed = units.length === 0 ? [] : await printedLines(remote, ended, units)
+  if (failed.length > 0) throw failure`${listed(failed)} has ended on ${name}, soon after its start`
+}
+
 export async function move(here: Remote, group: string, to: string): Promise<void> {
   const moved = await here.run(['tandem', 'move', group, '--to', to], patient)
   // The command gives up before a slow start has ended.
@@ -159,13 +168,14 @@ export async function runTrial(
   await tryHandlers(pair, record, { terminal, interrupt })
   const [since = '0'] = await printedLines(there.remote, 'date +%s')
   const asksAsClient = clientOf(pair, outline, before)
-  const writes = (from: Machine, to: Machine): Step => ({
+  const writes = (from: Machine, to: Machine, started = units): Step => ({
     node: from.name,
     says: `use the service on ${to.name}, through ${address}`,
     async run() {
       await checkPorts(from.remote, address, survey)
       await asksAsClient(to.name)
       await allInOrder(writers.map(writer => writer.next(from.name)))
+      await checkUnits(to, started)
     },
   })
   const moves = (to: Machine): Step => ({
@@ -176,7 +186,7 @@ export async function runTrial(
       if (!interrupt.aborted) await move(here.remote, group, to.name)
     },
   })
-  const steps = [writes(there, here), moves(there), writes(here, there), moves(here), writes(there, here)]
+  const steps = [writes(there, here, []), moves(there), writes(here, there), moves(here), writes(there, here)]
   const failed = await caught(runSteps(steps, terminal, interrupt))
   if (!failed) return
   const all = [...units, ...(database?.unit ? [database.unit] : [])].join(' ')
