@@ -36,7 +36,7 @@ import { type Addition, claimHost, hasData, readRecord, type SetupRecord, saveRe
 import { newEnding } from '../setup/secondNode.ts'
 import { barOn, type SetupFlags, type SetupSession, showStatus } from '../setup/session.ts'
 import { changing, inSession, withoutErasedDisks } from '../setup/setup.ts'
-import { askStatus, untilStatus } from '../setup/start.ts'
+import { askStatus, statusOn, untilStatus } from '../setup/start.ts'
 import { patient, type Step, script } from '../setup/steps.ts'
 import { forgetFailure, holderOf, outlineOf, runTrial, toProve } from '../setup/trial.ts'
 import { asWitness } from '../setup/witnessHost.ts'
@@ -184,6 +184,11 @@ const beforeHandOver = ({ remote }: Machine, record: AddRecord): Promise<void> =
 async function takeBack(here: Machine, record: AddRecord, session: SetupSession): Promise<void> {
   const edits = record.addition.edits.map(({ name, from, to }) => ({ name, from: to, to: from }))
   session.terminal.out(`${here.name}: undo: write ${listed(edits.map(({ name }) => name))} on both nodes, and reload\n`)
+  const { group } = record.outline
+  const line = groupIn(await statusOn(here.remote), group)?.line
+  // A reload removes no group that runs.
+  if (line?.every(word => record.addition.words.includes(word)))
+    await script(here.remote, 'tandem stop "$1"', [group], patient)
   await pushEdits(session, edits)
   await beforeHandOver(here, record)
 }
