@@ -136,10 +136,11 @@ export async function collectAnswers(
   const words = services.words.length === 0 && flags.check && present?.checked ? [present.checked] : services.words
   const check = await askCheck(words, proposal && checked, group, givenCheck, proposal, ask)
   // A pair with data cannot be undone when the check fails later, and a running one would be interrupted.
-  if (check && check.text !== proposal && (present || wantsData(flags)))
-    failIf(
-      await whyCheckFails(pair[0], check, services.units, flags.address === undefined ? undefined : address.address),
-    )
+  const canBeTried = check && (services.units.includes(check.resource) || !services.words.some(isService))
+  if (canBeTried && check.text !== proposal && (present || wantsData(flags))) {
+    const coming = address === present?.address ? undefined : address.address
+    failIf(await whyCheckFails(pair[0], check, services.units, coming))
+  }
   const hasNoData = !wantsData(flags) && /^n/i.test(await askData(services.words, flags.data, ask))
   const ping: PingNode = present
     ? { address: present.ping }
