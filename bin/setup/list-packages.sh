@@ -4,7 +4,7 @@
 #   manual NAME        an administrator has asked for it
 #   active UNIT
 wanted='/(etc/.+|var/(lib|spool)/[^/]+|(usr/)?lib/systemd/system/[^/]+\.(service|timer))$'
-if [ -d /var/lib/dpkg/info ]; then
+if [ -d /var/lib/dpkg/info ] && { [ -e /usr/bin/apt-get ] || [ ! -e /usr/bin/dnf ]; }; then
   dpkg-query -W -f '${db:Status-Status}\t${Package}\t${Version}\t${source:Package}\t${Section}\t${Essential} ${Priority}\t${Pre-Depends},${Depends}\t${Recommends}\t${Provides}\n' |
     sed -n 's/^installed/package/p'
   find /var/lib/dpkg/info -name '*.list' -exec grep -HE "^$wanted" {} + | sed -E 's,^[^:]*/([^:/]+)(:[^:/]+)?\.list:,file\t\1\t,'

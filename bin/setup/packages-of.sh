@@ -1,6 +1,6 @@
 # Takes paths as input, and prints `package PATH NAME` for each package that has one of them. The fields are separated by tabs.
 tab=$(printf '\t')
-if [ -d /var/lib/dpkg/info ]; then
+if [ -d /var/lib/dpkg/info ] && { [ -e /usr/bin/apt-get ] || [ ! -e /usr/bin/dnf ]; }; then
   # dpkg -S needs long for each path. An old package lists /bin for /usr/bin.
   # shellcheck disable=SC2062
   sed -E 'p; s,^/usr(/s?bin/|/lib),\1,' | grep -sHxF -f - -- /var/lib/dpkg/info/*.list |
