@@ -36,6 +36,9 @@ export interface Trait {
   readonly clashesWith?: string
 }
 
+/** The job goes to beta with a guard. One that a clone has already is only named. */
+const jobIn = (name: string) => new RegExp(`let the job in ${name} run only on|${name} on alpha`)
+
 const pg: Kind[] = ['postgresql']
 const maria: Kind[] = ['mariadb on a disk', 'mariadb']
 const mysql: Kind[] = ['mysql on a disk', 'mysql']
@@ -226,7 +229,7 @@ const ofPostgresql: Omit<Trait, 'kinds'>[] = [
   {
     name: 'a nightly dump',
     script: `echo '0 3 * * * postgres pg_dumpall >/tmp/all.sql' >/etc/cron.d/dump`,
-    named: /line 1 of \/etc\/cron.d\/dump on alpha/,
+    named: jobIn('/etc/cron.d/dump'),
   },
   { name: 'an unlogged table', script: `q 'CREATE UNLOGGED TABLE carts ()'`, named: /unlogged table carts/ },
   {
@@ -456,7 +459,7 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     name: 'a job of root that writes',
     isRare: true,
     script: `echo '0 4 * * * root mysql -e "ANALYZE TABLE shop.notes"' >/etc/cron.d/purge`,
-    named: /line 1 of \/etc\/cron.d\/purge on/,
+    named: jobIn('/etc/cron.d/purge'),
   },
   {
     name: 'a table in memory',
@@ -580,7 +583,7 @@ const ofAll: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     kinds: databases,
     script: `printf '[Service]\\nExecStart=/usr/bin/env %s\\n' "$(command -v pg_dumpall || command -v mysqldump || command -v mariadb-dump)" >/etc/systemd/system/backup.service
     printf '[Timer]\\nOnCalendar=yearly\\n[Install]\\nWantedBy=timers.target\\n' >/etc/systemd/system/backup.timer; systemctl daemon-reload; systemctl enable --now backup.timer`,
-    named: /backup.timer on alpha/,
+    named: jobIn('backup.timer'),
   },
 ]
 
