@@ -4,6 +4,7 @@
  */
 import { exit } from '../../common/exitCodes.ts'
 import { caught, Failure, failIf, failure, onFailure } from '../../common/failure.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import type { Status } from '../../protocol/status.ts'
 import { confirm } from '../../remote/questions.ts'
@@ -188,7 +189,7 @@ async function takeBack(here: Machine, record: AddRecord, session: SetupSession)
   const line = groupIn(await statusOn(here.remote), group)?.line
   // A reload removes no group that runs.
   if (line?.every(word => record.addition.words.includes(word)))
-    await script(here.remote, 'tandem stop "$1"', [group], patient)
+    await script(here.remote, `tandem stop ${shellWord(group)}`, [], patient)
   await pushEdits(session, edits)
   await beforeHandOver(here, record)
 }

@@ -60,6 +60,7 @@ export function fullStatus(host: SimHost, copies: object = {}): Status {
     beat: { state: 'unknown', lateMaxMs: 0 },
     copies,
     links: () => [],
+    ears: {},
     newCopyCommand: (resource: string) => `erase ${resource}`,
     ...{ leaseS: none, sinceMs: none, formerOwner: none, closedLinks: [], troubles: [], outside: [], standing: [] },
   } as unknown as StatusFacts
