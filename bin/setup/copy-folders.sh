@@ -30,10 +30,10 @@ while [ $# -gt 0 ]; do
     carry "$1" "$2" --delete --filter='P /lost+found' --exclude-from=$others
   elif [ -z "$2" ] && selinuxenabled 2>/dev/null; then
     # A new file system has no label, so no service could enter it.
-    chcon "$(matchpathcon -n "$1")" $staging
+    chcon "$(matchpathcon -n "$1")" "$staging"
   fi
   echo "/$2" >>$work/linked
   shift 2
 done
 echo "$began" >$work/since
-sync -f $staging
+sync -f "$staging"
