@@ -325,7 +325,7 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     name: 'passwords that expire',
     kinds: ['mariadb', 'mysql'],
     script: `conf 'default_password_lifetime = 90'`,
-    holds: `for user in $(q "SELECT User FROM mysql.user WHERE User LIKE 'tandem%'"); do q "SHOW CREATE USER $user" | grep 'EXPIRE NEVER'; done`,
+    holds: `for user in $(q "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.user WHERE User LIKE 'tandem%'"); do q "SHOW CREATE USER $user" | grep 'EXPIRE NEVER'; done`,
   },
   {
     name: 'logs in a folder of their own',
