@@ -88,10 +88,11 @@ export async function onMachines(guests, check, hasOwnNode) {
   await check('patch updates both nodes with dnf', async () => {
     for (const node of ['alpha', 'beta']) await sh(node, 'sed -i s/enabled=0/enabled=1/ /etc/yum.repos.d/updates.repo')
     await until('the service on alpha', runsOn('alpha'), 300)
+    await changeFirewall('firewall-cmd --add-service=http')
     shows(await ended('alpha', 'tandem patch --yes'), /\(httpd\)/, /beta and alpha are up to date/, /exit 0$/)
     for (const node of ['alpha', 'beta']) shows(await sh(node, 'rpm -q httpd'), /^httpd-2-1/)
     shows(await ended('beta', 'tandem patch --yes'), /Nothing to do/, /exit 0$/)
-    await slow('beta', 'tandem move main --to alpha')
+    await slow('beta', 'tandem move web --to alpha')
   })
   await check('an upgrade stops neither the daemon nor the service', async () => {
     await until('the service on alpha', runsOn('alpha'), 300)
