@@ -91,8 +91,9 @@ export async function onMachines(guests, check, hasOwnNode) {
     await changeFirewall('firewall-cmd --add-service=http')
     shows(await ended('alpha', 'tandem patch --yes'), /\(httpd\)/, /beta and alpha are up to date/, /exit 0$/)
     for (const node of ['alpha', 'beta']) shows(await sh(node, 'rpm -q httpd'), /^httpd-2-1/)
-    shows(await ended('beta', 'tandem patch --yes'), /Nothing to do/, /exit 0$/)
     await slow('beta', 'tandem move web --to alpha')
+    await until('the service on alpha', runsOn('alpha'), 300)
+    shows(await ended('alpha', 'tandem patch --yes'), /Nothing to do/, /exit 0$/)
   })
   await check('an upgrade stops neither the daemon nor the service', async () => {
     await until('the service on alpha', runsOn('alpha'), 300)
